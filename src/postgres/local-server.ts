@@ -331,7 +331,7 @@ export class LocalServer implements Postgres {
 
   /** Waits up to two minutes for the archiver of a stopped server, then kills it. Rejects if it survives. */
   awaitArchiver(): Promise<void> {
-    return endArchivingAtExit(this.#options, this.#postmaster.left());
+    return endArchivingAtExit(this.#options, this.#postmaster.left()).then(() => this.#backlog.finish());
   }
 
   /** Releases the adapter's resources. The server keeps running. */

@@ -1,20 +1,26 @@
 // Passes a former primary's unarchived WAL to the user's own archive_command, while the member already runs as a standby.
 // Kornak's own backups fill their gaps themselves.
-import { link, lstat, rm } from 'node:fs/promises';
+import { link, lstat, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { SqlStatus } from '../../core/model/local-postgres.ts';
-import { deadlineIn } from '../../system/deadline.ts';
+import { deadlineIn, within } from '../../system/deadline.ts';
 import { volumeOf } from '../../system/disk-space.ts';
-import { ensureDirectory, exists, syncDirectory, touch } from '../../system/write-file.ts';
+import { ensureDirectory, exists, syncDirectory } from '../../system/write-file.ts';
 import type { Binaries } from '../control/binaries.ts';
 import { reasonOf } from '../job-failure.ts';
 import type { JobContext } from '../jobs/job-context.ts';
 import type { PostgresOptions } from '../options.ts';
-import { archiveFile, markArchived, readyFiles, serverSetting, type ShellContext } from './archive-ready.ts';
+import { markArchived, readyFiles, serverSetting } from './archive-ready.ts';
+import { archiveBacklogFile } from './backlog-command.ts';
 import { BACKLOG_DIR, changeBacklog, readBacklog, WAL_FILE_NAME, walFilesOf, walFilesText } from './backlog-record.ts';
 
 const RETRY_MS = 10_000;
-const ONE_FILE_MS = 600_000;
+/** One bad file does not hold up the later ones, and an archive that is down is not asked for each. */
+const FAILURES_MAX = 3;
+/** A standby that has had no upstream for longer is not about to be promoted. */
+const ELECTION_MS = 60_000;
+/** How long a stopping agent waits for the running command, and then for the disk. */
+const EXIT_MS = { command: 120_000, disk: 2_000 };
 /** With less free space than this, the standby needs the room. */
 const ROOM = { share: 1 / 20, maxBytes: 8 * 2 ** 30 };
 
@@ -39,7 +45,7 @@ async function isLeftBehind(context: JobContext, next: 'standby' | 'replaced'): 
     ['archive_mode', 'archive_command'].map((name) => serverSetting(context, name)),
   );
   if (mode === 'off' || (mode === 'always' && next === 'standby')) return false;
-  return command !== options.archiving?.()?.['archive_command'];
+  return command === undefined || command !== options.archiving?.()?.['archive_command'];
 }
 
 /** Hard links take no time and no space. A file that cannot be linked is recorded too, and so reported as lost. */
@@ -63,10 +69,36 @@ function keep(options: PostgresOptions, names: readonly string[]): Promise<void>
   });
 }
 
+/** Records links whose record could not be written. A file that changed after the directory did was recycled, and so counts as lost. */
+async function adoptUnrecorded(options: PostgresOptions): Promise<void> {
+  const dir = join(options.dataDir, BACKLOG_DIR);
+  if (!(await exists(dir))) return;
+  const recorded = new Map((await readBacklog(options.stateDir)).waiting);
+  const names = (await readdir(dir)).filter((name) => WAL_FILE_NAME.test(name) && !recorded.has(name));
+  if (names.length === 0) return;
+  const linkedMs = (await lstat(dir)).mtimeMs;
+  await changeBacklog(options, async ({ waiting }) => {
+    const files = new Map(waiting);
+    for (const name of names.toSorted()) files.set(name, Math.min(linkedMs, (await lstat(join(dir, name))).mtimeMs));
+    return { waiting: [...files] };
+  });
+}
+
+async function logUnarchived({ dataDir, stateDir, archiving, note }: PostgresOptions): Promise<void> {
+  const ready = archiving?.() === undefined ? await readyFiles(dataDir) : [];
+  const names = new Set([...ready, ...(await readBacklog(stateDir)).waiting.map(([name]) => name)]);
+  if (names.size === 0) return;
+  const files = walFilesText(walFilesOf([...names].toSorted()));
+  note?.(`exiting with the unarchived ${files}; start this member again, or take a new base backup`, 'WARNING');
+}
+
 export class BacklogArchiver {
   readonly #options: PostgresOptions;
   readonly #readVolume: typeof volumeOf;
-  readonly #closed = new AbortController();
+  #isClosed = false;
+  /** The last attempt to archive a file. */
+  #attempt: Promise<unknown> = Promise.resolve();
+  #aloneSinceMs: number | undefined;
   #status: SqlStatus | undefined;
   /** The start time of the server for which nothing is left to do. A backlog arises only while the server is down. */
   #doneFor: string | undefined;
@@ -80,13 +112,27 @@ export class BacklogArchiver {
   /** Call it with each observation. The work runs in the background. */
   consider(status: SqlStatus | undefined, binaries: Binaries | undefined): void {
     this.#status = status;
+    const isAlone = status?.kind === 'standby' && status.upstream === undefined && this.#options.isNostream !== true;
+    this.#aloneSinceMs = isAlone ? (this.#aloneSinceMs ?? this.#options.clock.bootMs()) : undefined;
     if (status === undefined || binaries === undefined || status.startedAt === this.#doneFor) return;
     void this.#ifDue('archive', () => this.#archiveAll(binaries, status.startedAt));
     void this.#ifDue('room', () => this.#makeRoom());
   }
 
+  /** Starts no further command. One that is running continues. */
   close(): void {
-    this.#closed.abort();
+    this.#isClosed = true;
+  }
+
+  /** Waits for the running command, because the machine may stop next, and logs what is left. Never rejects. */
+  async finish(): Promise<void> {
+    const { clock, note } = this.#options;
+    try {
+      await within(this.#attempt, deadlineIn(clock, EXIT_MS.command));
+      await within(logUnarchived(this.#options), deadlineIn(clock, EXIT_MS.disk));
+    } catch (error) {
+      note?.(`could not check for unarchived WAL: ${reasonOf(error)}`, 'WARNING');
+    }
   }
 
   async #ifDue(kind: 'archive' | 'room', work: () => Promise<void>): Promise<void> {
@@ -101,38 +147,34 @@ export class BacklogArchiver {
 
   async #archiveAll(binaries: Binaries, startedAt: string): Promise<void> {
     const options = this.#options;
-    if ((await readBacklog(options.stateDir)).waiting.length > 0) await this.#review();
-    while (this.#status?.startedAt === startedAt && !this.#closed.signal.aborted) {
-      const [next] = (await readBacklog(options.stateDir)).waiting;
-      if (next === undefined) {
+    await adoptUnrecorded(options);
+    await this.#review();
+    let failures = 0;
+    while (this.#status?.startedAt === startedAt && !this.#isClosed && failures < FAILURES_MAX) {
+      const { waiting } = await readBacklog(options.stateDir);
+      if (waiting.length === 0) {
         await rm(this.#path(''), { recursive: true, force: true });
         this.#doneFor = startedAt;
-        return;
       }
-      if (this.#mayBePromoted() || (await this.#stateOf(...next)) !== 'waiting') return;
-      const deadline = { ...deadlineIn(options.clock, ONE_FILE_MS), signal: this.#closed.signal };
-      if (!(await this.#archive({ options, binaries, deadline }, next[0]))) return;
+      const next = waiting[failures];
+      if (next === undefined || this.#mayBePromoted() || (await this.#stateOf(...next)) !== 'waiting') return;
+      this.#attempt = this.#archive(binaries, next[0], failures === 0);
+      if ((await this.#attempt) !== true) failures += 1;
     }
   }
 
   /** Its own archiver would then continue, and many commands fail for a file that is archived twice. */
   #mayBePromoted(): boolean {
-    return this.#status?.kind === 'standby' && this.#status.upstream === undefined && this.#options.isNostream !== true;
+    return this.#options.clock.bootMs() - (this.#aloneSinceMs ?? -Infinity) < ELECTION_MS;
   }
 
-  async #archive(context: ShellContext, name: string): Promise<boolean> {
-    const { options } = context;
-    const command = await serverSetting(context, 'archive_command');
-    const isInPlace = await exists(this.#path(`../archive_status/${name}.ready`));
-    // Tools that archive in the background look for this file.
-    await touch(this.#path(`archive_status/${name}.ready`));
-    const failure = command
-      ? await archiveFile(context, command, join(isInPlace ? 'pg_wal' : BACKLOG_DIR, name))
-      : 'archive_command is not set';
+  async #archive(binaries: Binaries, name: string, isFirst: boolean): Promise<boolean> {
+    const options = this.#options;
+    const failure = await archiveBacklogFile(options, binaries, name);
     if (failure === undefined) {
       await markArchived(options.dataDir, name);
       await this.#remove([name], []);
-    } else if (!this.#closed.signal.aborted && failure !== (await readBacklog(options.stateDir)).failure) {
+    } else if (isFirst && failure !== (await readBacklog(options.stateDir)).failure) {
       options.note?.(`could not archive ${this.#path(name)}: ${failure}`, 'WARNING');
       await changeBacklog(options, () => ({ failure }));
     }
@@ -160,9 +202,11 @@ export class BacklogArchiver {
     const files = walFilesOf(gone);
     if (gone.length > 0)
       this.#options.note?.(`${walFilesText(files)} can no longer be archived; take a new base backup`, 'ERROR');
-    await changeBacklog(this.#options, ({ waiting, lost }) => ({
+    // Before the record changes, so that a recycled file is never adopted.
+    for (const name of gone) await rm(this.#path(name), { force: true });
+    await changeBacklog(this.#options, ({ waiting, lost, failure }) => ({
       waiting: waiting.filter(([name]) => !names.has(name)),
-      failure: undefined,
+      failure: waiting[0] === undefined || names.has(waiting[0][0]) ? undefined : failure,
       ...(gone.length > 0 && {
         lost: {
           first: lost?.first ?? files.first,

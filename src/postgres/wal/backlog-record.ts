@@ -27,12 +27,12 @@ const LOSS_SHOWN_MS = 86_400_000;
 
 let changing: Promise<unknown> = Promise.resolve();
 
-function pathIn(stateDir: string): string {
+export function backlogRecordIn(stateDir: string): string {
   return join(stateDir, 'archive-backlog.json');
 }
 
 export async function readBacklog(stateDir: string): Promise<Backlog> {
-  const text = await readIfPresent(pathIn(stateDir));
+  const text = await readIfPresent(backlogRecordIn(stateDir));
   if (text === undefined) return { version: 1, waiting: [] };
   const backlog = BACKLOG.parse(recordFromJson(text));
   return Date.now() - (backlog.lost?.at_ms ?? 0) > LOSS_SHOWN_MS ? { ...backlog, lost: undefined } : backlog;
@@ -46,7 +46,7 @@ export function changeBacklog(
   const write = async (): Promise<void> => {
     const before = await readBacklog(stateDir);
     await replaceFile(
-      { path: pathIn(stateDir), mode: 0o600, owner: runAs },
+      { path: backlogRecordIn(stateDir), mode: 0o600, owner: runAs },
       JSON.stringify({ ...before, ...(await change(before)) }),
     );
   };

@@ -1,6 +1,6 @@
 // The WAL that a primary has not passed to its own archive_command when it becomes a standby.
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { backlogFacts } from '../../../src/features/health/facts/archive-backlog.ts';
 import { readyFiles } from '../../../src/postgres/wal/archive-ready.ts';
@@ -21,7 +21,8 @@ async function stopWithBacklog() {
   const bench = new PostgresBench();
   onTestFinished(() => bench.close());
   const archive = bench.directory('archive');
-  const archive_command = `test ! -e ${archive}/broken && test ! -e ${archive}/%f && cp %p ${archive}/%f`;
+  const slowly = `touch ${archive}/%f && while test -e ${archive}/slow; do sleep 0.1; done`;
+  const archive_command = `test ! -e ${archive}/broken && test ! -e ${archive}/%f && ${slowly} && cp '%p' "${archive}/%f"`;
   const settings = {
     ...SETTINGS,
     parameters: { ...SETTINGS.parameters, archive_mode: 'on', archive_command, wal_keep_size: '16MB' },
@@ -34,7 +35,7 @@ async function stopWithBacklog() {
   await a.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'a test' });
   const names = await readyFiles(dataDir);
   const sums = names.map((name) => sumOf(`${dataDir}/pg_wal/${name}`));
-  const facts = () => a.observe().then(() => backlogFacts(stateDir));
+  const facts = () => a.observe().then(() => backlogFacts(stateDir, dataDir));
   const rejoin = async () => {
     await b.done({ kind: 'cutOff', settings: SETTINGS });
     await b.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS });
@@ -47,7 +48,7 @@ async function stopWithBacklog() {
       expect(names.map((name) => sumOf(`${archive}/${name}`))).toEqual(sums);
     }, SOON);
   const files = { first: names[0], last: names.at(-1), count: names.length };
-  return { a, b, settings, files, facts, rejoin, expectArchived, repair: () => rmSync(`${archive}/broken`) };
+  return { a, b, archive, settings, files, facts, rejoin, expectArchived, repair: () => rmSync(`${archive}/broken`) };
 }
 
 test('is reported while the command fails, and outlasts restartpoints and a restart of the agent', async () => {
@@ -91,4 +92,72 @@ test('gives way on a nearly full disk, but only where that frees space', async (
   onTestFinished(() => archiver.close());
   archiver.consider(await a.standbyStatus(), { dir: DEBIAN_BIN_DIR, majorVersion: DEBIAN_MAJOR });
   await expect.poll(facts, SOON).toMatchObject({ lost: { first: files.first, last: files.first } });
+});
+
+test('a restart of the agent does not interrupt the command', async () => {
+  const { a, archive, files, facts, rejoin, repair, expectArchived } = await stopWithBacklog();
+  await rejoin();
+  writeFileSync(`${archive}/slow`, '');
+  repair();
+  await expect.poll(() => facts().then(() => existsSync(`${archive}/${files.first}`)), SOON).toBe(true);
+  a.restartAgent();
+  await facts();
+  rmSync(`${archive}/slow`);
+  await expectArchived();
+});
+
+test('a file that fails does not hold up the later ones', async () => {
+  const { archive, files, facts, rejoin, repair } = await stopWithBacklog();
+  await rejoin();
+  writeFileSync(`${archive}/${files.first}`, 'truncated');
+  repair();
+  await expect.poll(facts, SOON).toMatchObject({ failing: { first: files.first, count: 1 } });
+});
+
+test('outlasts unreadable settings and a missing record', async () => {
+  const { a, rejoin, repair, expectArchived } = await stopWithBacklog();
+  appendFileSync(`${a.options.dataDir}/postgresql.conf`, 'no_such_setting = 1\n');
+  await rejoin();
+  rmSync(`${a.options.stateDir}/archive-backlog.json`);
+  repair();
+  await expectArchived();
+});
+
+test("goes to the primary's command, and not to a replica's", async () => {
+  const { a, settings, rejoin, repair, expectArchived } = await stopWithBacklog();
+  const roleSettings = (isPrimary: boolean) => ({
+    parameters: { archive_command: isPrimary ? settings.parameters.archive_command : '/bin/true' },
+  });
+  Object.assign(a.options, { roleSettings });
+  await rejoin();
+  repair();
+  await expectArchived();
+});
+
+test.runIf(DEBIAN_MAJOR >= 15)('is not passed to a command that archive_library overrides', async () => {
+  const { a, files, facts, rejoin, repair } = await stopWithBacklog();
+  appendFileSync(`${a.options.dataDir}/postgresql.auto.conf`, "archive_library = 'basic_archive'\n");
+  await rejoin();
+  repair();
+  await expect.poll(facts, SOON).toMatchObject({ failing: files });
+});
+
+test('is named while the member is down or makes no progress, and is archived without an upstream', async () => {
+  const { a, settings, files, facts, repair, expectArchived } = await stopWithBacklog();
+  const { dataDir, stateDir, clock } = a.options;
+  const note = vi.fn();
+  Object.assign(a.options, { note });
+  await a.server.awaitArchiver();
+  expect(note).toHaveBeenCalledWith(expect.stringContaining(`${files.first} to ${files.last}`), 'WARNING');
+  expect(await facts()).toEqual({});
+  utimesSync(`${dataDir}/pg_wal/archive_status/${files.first}.ready`, 0, 0);
+  expect(await facts()).toMatchObject({ failing: { last: files.last } });
+
+  await a.done({ kind: 'startStandby', follow: undefined, settings });
+  expect(await facts()).toEqual({});
+  utimesSync(`${stateDir}/archive-backlog.json`, 0, 0);
+  expect(await facts()).toMatchObject({ failing: files });
+  repair();
+  Object.assign(a.options, { clock: { ...clock, bootMs: () => clock.bootMs() + 60_000 } });
+  await expectArchived();
 });

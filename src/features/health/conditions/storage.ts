@@ -82,7 +82,7 @@ export const STORAGE_CONDITIONS = {
     title: 'WAL of a former primary not archived',
     severity: 'critical',
     about: 'member',
-    hint: 'repair archive_command on this member; if the files are lost, take a new base backup',
+    hint: 'start PostgreSQL or repair archive_command on this member; if the files are lost, take a new base backup',
     detect: eachServer(({ member, archive_backlog: backlog }) => {
       if (backlog === undefined) return undefined;
       const { failing, lost } = backlog;

@@ -47,7 +47,7 @@ type ServerFacts = Pick<
 export async function collectMemberFacts(member: LocalMember, pace: Pace = 'routine'): Promise<MemberFacts> {
   const config = member.config();
   const unreadable = { disks: [] as string[], certificates: [] as string[] };
-  const backlog = fromDisk('archive backlog', () => backlogFacts(member.stateDir));
+  const backlog = fromDisk('archive backlog', () => backlogFacts(member.stateDir, member.dataDir));
   const [dropped, disks, programs, updates, crashes, { subscriptions, ...server }] = await Promise.all([
     fromDisk('dropped WAL', () => lastDroppedWal(member.stateDir)),
     diskFacts(config, (path) => unreadable.disks.push(path)).then((found) =>
