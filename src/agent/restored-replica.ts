@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { LocalConfig } from '../config/local-config.ts';
 import { decodeCluster, leaderMember } from '../core/layout/decode-cluster.ts';
 import { keysBelow } from '../core/layout/keys.ts';
-import type { ClusterView } from '../core/model/cluster.ts';
+import type { ClusterView, HistoryEntry } from '../core/model/cluster.ts';
 import type { ControlData } from '../core/model/local-postgres.ts';
 import { lsnToText } from '../core/model/lsn.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -13,6 +13,8 @@ import type { Log } from '../ports/log.ts';
 import type { Store } from '../ports/store.ts';
 import { finishRestore } from '../postgres/conf/pending-restore.ts';
 import { decodeControlFile } from '../postgres/data/control-file.ts';
+import { reasonOf } from '../postgres/job-failure.ts';
+import { joinTimeline } from '../postgres/wal/join-timeline.ts';
 import { deadlineIn, poll } from '../system/deadline.ts';
 import { exists } from '../system/write-file.ts';
 import { accountFor } from './run-as.ts';
@@ -30,34 +32,56 @@ export interface ClusterAccess {
   readonly log: Log;
 }
 
+interface LeaderFork {
+  readonly timeline: number;
+  readonly fork: HistoryEntry;
+}
+
+/** The leader's timeline, and where it began. Undefined while /history may still be that of an earlier leader. */
+function leaderFork(view: ClusterView): LeaderFork | undefined {
+  const [timeline, fork] = [leaderMember(view)?.data.timeline, view.history.value?.at(-1)];
+  if (view.leader === undefined || timeline === undefined || fork === undefined) return undefined;
+  const isCurrent =
+    view.history.revision > view.leader.term ? timeline > fork.timeline : timeline === fork.timeline + 1;
+  return isCurrent ? { timeline, fork } : undefined;
+}
+
 /** Whether a running leader's recovery stopped at a target exactly where the local one has stopped. */
 export function isRestoredLikeLeader(control: ControlData, view: ClusterView, me: string): boolean {
   const leader = leaderMember(view);
   if (leader?.data.role !== 'primary' || leader.data.state !== 'running' || leader.name === me) return false;
-  if (view.initialize.value !== control.systemId) return false;
-  const fork = view.history.value?.find(({ timeline }) => timeline === control.minRecoveryEndTimeline);
-  return fork?.lsn === control.minRecoveryEndLsn && AT_TARGET.test(fork.reason);
+  const fork = leaderFork(view)?.fork;
+  if (fork === undefined || view.initialize.value !== control.systemId) return false;
+  const isSamePoint = fork.timeline === control.minRecoveryEndTimeline && fork.lsn === control.minRecoveryEndLsn;
+  return isSamePoint && AT_TARGET.test(fork.reason);
 }
 
-/** Turns a stopped server with such a restore into a standby. Leaves any other unchanged. */
+/** Turns a stopped server with such a restore into a standby. Any other keeps its target. */
 export async function adoptRestoredReplica(config: LocalConfig, { store, clock, log }: ClusterAccess): Promise<void> {
   const { postgresql, storePrefix, name } = config;
   const { dataDir } = postgresql;
   const bytes = await readFile(join(dataDir, 'global/pg_control')).catch(() => undefined);
-  const control = bytes && decodeControlFile(bytes)?.control;
-  if (control?.state !== 'shut down in recovery' || (await exists(join(dataDir, 'backup_label')))) return;
-  const fits = async (): Promise<true | undefined> => {
+  const file = bytes && decodeControlFile(bytes);
+  if (file?.control.state !== 'shut down in recovery' || (await exists(join(dataDir, 'backup_label')))) return;
+  const { control, segmentBytes } = file;
+  const sharedFork = async (): Promise<LeaderFork | undefined> => {
     const answer = await store.range(storePrefix, { budgetMs: READ_MS });
     if (answer.kind !== 'ok') return undefined;
-    return (
-      isRestoredLikeLeader(control, decodeCluster(answer.keyValues, answer.revision, keysBelow(storePrefix)), name) ||
-      undefined
-    );
+    const view = decodeCluster(answer.keyValues, answer.revision, keysBelow(storePrefix));
+    return isRestoredLikeLeader(control, view, name) ? leaderFork(view) : undefined;
   };
-  if ((await poll(fits, POLL_MS, deadlineIn(clock, LEADER_MS))) !== true) return;
+  const found = await poll(sharedFork, POLL_MS, deadlineIn(clock, LEADER_MS));
+  if (found === undefined) return;
+  const where = { ...postgresql, runAs: accountFor(dataDir) };
+  try {
+    await joinTimeline(where, found.timeline, found.fork, segmentBytes);
+  } catch (error) {
+    log.log('WARNING', `could not prepare pg_wal for the leader's timeline ${found.timeline}: ${reasonOf(error)}`);
+    return;
+  }
   log.log(
     'INFO',
     `recovery stopped at ${lsnToText(control.minRecoveryEndLsn)}, as the leader's did; removing the recovery target to follow the leader`,
   );
-  await finishRestore({ ...postgresql, runAs: accountFor(dataDir) });
+  await finishRestore(where);
 }

@@ -20,6 +20,20 @@ test.each([
   ['stopped later than the leader', forkAt(4992)],
   ['is on another timeline', forkAt(5000, undefined, 2)],
   ['ran out of WAL at a failover', forkAt(5000, 'no recovery target specified')],
+  [
+    'stopped at an earlier fork',
+    {
+      members: [member('b', { role: 'primary', timeline: 3 })],
+      history: {
+        value: [forkAt(5000), forkAt(6000, undefined, 2)].flatMap(({ history }) => history.value),
+        revision: 20,
+      },
+    },
+  ],
+  [
+    "finds an earlier leader's history",
+    { leader: leaderKey('b', 30), members: [member('b', { role: 'primary', timeline: 3 })] },
+  ],
   ['finds no leader', { leader: undefined }],
   ['belongs to another cluster', { initialize: { value: '1', revision: 3 } }],
 ])('a restore that %s keeps its target', (_, more) => {
