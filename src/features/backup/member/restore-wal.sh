@@ -8,7 +8,7 @@ source ./restore-skip.sh
 
 # A promotion can run this several times. It waits 0.7 s at most, and after a failure it skips the
 # repository for some seconds, so a promotion waits only once. A slow download continues in the background.
-file=$1 target=$2
+file=$1 target=$2 notes=${DIR%/second}
 get() {
   limit=$1
   shift
@@ -17,7 +17,6 @@ get() {
 
 # Whether the history file that was just fetched is above the timeline of a running leader, or was found to be earlier.
 is_foreign() {
-  notes=${DIR%/second}
   if [ -f "$notes/restore-wal.leader" ] && read -r version agent timeline <"$notes/restore-wal.leader" &&
     [ "$version" = 1 ] && [ -d "/proc/$agent" ]; then
     [ $((0x${file%.history})) -gt "$timeline" ] || return 1
@@ -27,11 +26,17 @@ is_foreign() {
   [ -f "$notes/foreign-v1.$file" ]
 }
 
+# After a backend crash, postmaster.pid still says "ready", but the new startup process has not asked for a segment yet.
+is_starting() {
+  grep -Eq '^(ready|standby) *$' "$DATA_DIR/postmaster.pid" || return 0
+  [ "${replaying% *}" = "${caller% *}" ] && [ "$replaying" != "$caller" ]
+}
+
 # A starting server insists on the latest timeline, so it must not find the file. A running one gets a placeholder:
 # it does not follow that, and a promotion still sees that the number is taken.
 hide() {
   rm -f "$target"
-  grep -Eq '^(ready|standby) *$' "$DATA_DIR/postmaster.pid" || exit 1
+  is_starting && exit 1
   echo "$PLACEHOLDER" >"$target" || exit 1
 }
 
@@ -41,6 +46,18 @@ if [ ! -f "$DATA_DIR/postmaster.pid" ] || [ "$3" = ahead ]; then
   [ "$3" = ahead ] && patience=3
   get "$patience" --no-archive-async && exit 0
   exit 1
+fi
+
+# The startup process is the leader of this script's session. The note has a version, and names the last one that asked for a segment.
+read -r postmaster <"$DATA_DIR/postmaster.pid"
+read -r _ _ _ _ _ startup _ </proc/$$/stat
+caller="1 $postmaster $startup" replaying=
+[ -w "$notes/restore-wal.replaying" ] && read -r replaying <"$notes/restore-wal.replaying"
+if [ "$file" = "${file%.history}" ]; then
+  [ "$replaying" = "$caller" ] || echo "$caller" >"$notes/restore-wal.replaying"
+elif [ -f "$notes/foreign-v1.$file" ] && is_starting && grep -qsxF "$PLACEHOLDER" "$DATA_DIR/pg_wal/$file"; then
+  # PostgreSQL has kept the placeholder, and would fall back to it.
+  rm -f "$DATA_DIR/pg_wal/$file"
 fi
 is_skipped && exit 1
 
