@@ -1,11 +1,11 @@
-import { access, constants, lstat, readdir, rename, rm } from 'node:fs/promises';
+import { access, constants, lstat, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import { sizeUpTo } from '../data/relocate.ts';
 import { JobFailure, reasonOf } from '../job-failure.ts';
 import type { JobContext } from '../jobs/job-context.ts';
 import { programFailure, runProgram } from '../../system/run-program.ts';
-import { ensureDirectory, syncAll, syncDirectory } from '../../system/write-file.ts';
+import { ensureDirectory, replaceFile, syncAll, syncDirectory } from '../../system/write-file.ts';
 
 /** Top-level entries of a data directory that PostgreSQL or the agent creates. */
 const NOT_OWN =
@@ -30,6 +30,7 @@ export async function saveOwnFiles(context: JobContext): Promise<void> {
   const isLeft = (path: string): boolean => !unreadable.includes(path);
   for (const path of paths.filter((each) => !kept.includes(each)))
     note?.(`${path} is too large to preserve; pg_rewind will replace or remove it`, 'WARNING');
+  for (const path of kept.filter(isLeft)) await makeWritable(context, path);
   await copy(context, kept.filter(isLeft), partial);
   await rename(partial, placeOf(context));
   await syncDirectory(context.options.stateDir);
@@ -46,23 +47,38 @@ async function moveUnreadable({ options }: JobContext, paths: readonly string[])
   const unreadable: string[] = [];
   for (const path of paths) {
     const found = await lstat(path);
-    if (
-      !found.isFile() ||
-      (await access(path, constants.R_OK).then(
-        () => true,
-        () => false,
-      ))
-    )
-      continue;
+    if (!found.isFile() || (await allows(path, constants.R_OK))) continue;
     const target = join(options.stateDir, `unreadable-${found.ino}-${basename(path)}`);
-    const outcome = await rename(path, target).then(
-      () => `moved it to ${target}`,
-      (error: unknown) => `pg_rewind will remove it, because it cannot be moved: ${reasonOf(error)}`,
-    );
-    options.note?.(`${path} is not readable; ${outcome}`, 'WARNING');
+    await rename(path, target).catch((error: unknown) => {
+      const detail = `${path} is not readable, and cannot be moved: ${reasonOf(error)}`;
+      throw new JobFailure(POSTGRES_ERRORS.copyFailed({ detail }));
+    });
+    options.note?.(`${path} is not readable; moved it to ${target}`, 'WARNING');
     unreadable.push(path);
   }
   return unreadable;
+}
+
+/** Replaces each file that the agent may not write with its own copy, because pg_rewind would fail halfway. Throws for such a directory. */
+async function makeWritable(context: JobContext, path: string): Promise<void> {
+  const found = await lstat(path);
+  const isWritable = await allows(path, constants.W_OK);
+  if (found.isDirectory()) {
+    if (!isWritable) throw new JobFailure(POSTGRES_ERRORS.copyFailed({ detail: `directory ${path} is not writable` }));
+    for (const name of await readdir(path)) await makeWritable(context, join(path, name));
+  } else if (found.isFile() && !isWritable) {
+    // PostgreSQL refuses a key of its own account that the group can read.
+    const mask = (found.mode & 0o004) === 0 ? 0o700 : 0o755;
+    await replaceFile({ path, mode: (found.mode & mask) | 0o600, owner: undefined }, await readFile(path));
+    context.options.note?.(`${path} is not writable; replaced it with a copy that pg_rewind can write`, 'WARNING');
+  }
+}
+
+function allows(path: string, mode: number): Promise<boolean> {
+  return access(path, mode).then(
+    () => true,
+    () => false,
+  );
 }
 
 /** The operator's files in a data directory, and those of them that are small enough to preserve. */
