@@ -52,6 +52,20 @@ test('a time before a failover that left no WAL behind is accepted', () => {
   expect(discardedAt({ ...catalog(FAILOVER), segments }, 4, iso('11:30:00'))).toBeUndefined();
 });
 
+test("a timeline above the running primary's is never advised", () => {
+  expect(discardedAt(catalog(FAILOVER), 1, iso('12:30:00'), true)).toBeUndefined();
+  expect(discardedAt(catalog(FAILOVER), 1, iso('12:30:00'))?.problem.hint).toContain('--timeline 2');
+});
+
+test.each([
+  ['12:20', '12:40', false],
+  ['11:00', '12:40', true],
+  ['12:01', '12:02', true],
+])('if timeline 1 was archived at %s and %s, timeline 2 is advised for 12:30: %s', (first, second, isAdvised) => {
+  const segments = new Map([stored(1, 4n, first), stored(1, 5n, second), stored(2, 4n, '12:59')]);
+  expect(discardedAt({ ...catalog(FAILOVER), segments }, 4, iso('12:30:00')) !== undefined).toBe(isAdvised);
+});
+
 test('the timeline that was current is accepted', () => {
   expect(discardedAt(catalog(BY_TIME), 1, iso('11:30:00'))).toBeUndefined();
 });

@@ -60,7 +60,7 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   // A copy keeps the system identifier, so neither pgBackRest nor Kornak can tell a rehearsal from the loss of the original.
   const takesOverArchive = request.inspect !== true && !isOwn && (await checkTakeover(host, request, source, catalog));
   const isSeparate = cluster !== scope || !isOriginal(request, source, isOwn);
-  const discarded = checkTimeline(catalog, timeline, request);
+  const discarded = checkTimeline(wal, request);
   const liveLsn = primary && (primary.data.xlogLocation ?? 0n) + catalog.segmentBytes;
   const nowMs = Date.parse(clock.wallAt());
   const all = routesIn(source, catalog, { target: request.target, timeline, backup: request.backup, liveLsn, nowMs });
@@ -94,11 +94,11 @@ function isOriginal(request: RestoreRequest, source: BackupSource, isSameSystem:
 
 /** Throws Refusal for a time that is known to have been discarded, unless the request names a timeline. */
 function checkTimeline(
-  catalog: Catalog,
-  followed: number,
+  { catalog, timeline: followed, primary }: Pick<Survey, 'catalog' | 'timeline' | 'primary'>,
   { target, timeline }: RestoreRequest,
 ): Discarded | undefined {
-  const discarded = target.kind === 'time' ? discardedAt(catalog, followed, target.value) : undefined;
+  const discarded =
+    target.kind === 'time' ? discardedAt(catalog, followed, target.value, primary !== undefined) : undefined;
   if (discarded !== undefined && discarded.ifBeyond === undefined && timeline === undefined)
     throw new Refusal(discarded.problem);
   return discarded;

@@ -20,9 +20,11 @@ const NO_TARGET = /^(no recovery target specified)?$/;
 /** After a time target, the reason has the time of the first commit that was left out. */
 const FIRST_DISCARDED = /^before (\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d(?:\.\d+)?)([+-]\d\d)(:\d\d)?$/;
 
-/** `time` is ISO 8601. Undefined if `followed` has the data that the cluster had then. */
-export function discardedAt(catalog: Catalog, followed: number, time: string): Discarded | undefined {
-  const starts = timelineStarts(catalog, followed);
+/** `time` is ISO 8601. Undefined if `followed` has the data that the cluster had then. `isLive`: the running primary writes it. */
+export function discardedAt(catalog: Catalog, followed: number, time: string, isLive?: boolean): Discarded | undefined {
+  const starts = timelineStarts(catalog, followed).filter(
+    (start) => !(isLive === true && start[0] > followed) && !ranBeside(catalog, followed, start, Date.parse(time)),
+  );
   const index = starts.findLastIndex(([, startMs]) => startMs <= Date.parse(time));
   const [timeline, startMs] = starts[index] ?? [followed, 0];
   const history = followed === 1 ? [] : catalog.histories.get(followed);
@@ -38,6 +40,24 @@ export function discardedAt(catalog: Catalog, followed: number, time: string): D
     });
   const fork = history.find((entry) => entry.timeline === timeline);
   return fork === undefined ? { problem: problemFrom(textOf(startMs)) } : afterFork(catalog, fork, time, problemFrom);
+}
+
+/**
+ * Whether a timeline is that of another server, such as a restored copy: after it began, an earlier one on the followed path was still
+ * archived both before and after the target. One side alone may be a former primary's backlog, or a restore that was undone.
+ */
+function ranBeside(
+  { histories, segments }: Catalog,
+  followed: number,
+  [timeline, startMs]: readonly [number, number],
+  targetMs: number,
+): boolean {
+  const path = new Set([followed, ...(histories.get(followed) ?? []).map((entry) => entry.timeline)]);
+  if (path.has(timeline)) return false;
+  const later = [...segments].filter(
+    ([name, ms]) => ms > startMs && timelineOf(name) < timeline && path.has(timelineOf(name)),
+  );
+  return later.some(([, ms]) => ms <= targetMs) && later.some(([, ms]) => ms > targetMs);
 }
 
 /** For a time on an ancestor of the followed timeline, which left it at `fork`. */
