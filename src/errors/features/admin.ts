@@ -29,7 +29,7 @@ export const ADMIN_ERRORS = {
   userInUse: defineError({
     code: 'KN0706',
     message: 'user "{name}" owns objects or has privileges in: {databases}',
-    hint: 'the user can still log in, so replace a leaked password with "kornakctl user password"; drop restored copies that you no longer need, and in each other database, run REASSIGN OWNED and then DROP OWNED for the user',
+    hint: 'the user can still log in, so replace a leaked password with "kornakctl user password"; in each of these databases, run REASSIGN OWNED and then DROP OWNED for the user',
   }),
   databaseNotPrepared: defineError({
     code: 'KN0707',

@@ -2,6 +2,7 @@
 import { formerSystemIds, lastRestore } from '../../core/model/restore.ts';
 import { identifier } from '../../postgres/bootstrap/create-roles.ts';
 import { literal } from '../../postgres/sql/sql-connection.ts';
+import { shellCommand } from '../../system/shell-quote.ts';
 import { type Catalog, reachedBy, readCatalog, roleNamed } from '../admin/roles/catalog.ts';
 import { groupName, groupOf } from '../admin/roles/groups.ts';
 import type { Query } from '../feature.ts';
@@ -16,8 +17,10 @@ import {
   droppedRoles,
   membershipsIn,
   missingRoles,
+  ownerAdministration,
   type RolePlan,
-  WITHOUT_LOGIN,
+  rolesWith,
+  WITHOUT_RIGHTS,
 } from './roles.ts';
 import type { Source } from './source.ts';
 import type { DatabaseGrant } from './status.ts';
@@ -28,6 +31,8 @@ import type { Context } from './tools.ts';
 export interface Access extends Succession {
   /** Whether the dump was taken in this cluster. */
   readonly isOwn: boolean;
+  /** Whether no system identifier confirms that. */
+  readonly isGuess?: boolean;
   readonly catalog: Catalog;
 }
 
@@ -46,6 +51,9 @@ const DATABASES = `SELECT oid::text, datname AS name, pg_get_userbyid(datdba) AS
     ARRAY(SELECT DISTINCT pg_get_userbyid(refobjid) FROM pg_shdepend WHERE dbid = d.oid AND deptype = 'o') AS "objectOwners"
   FROM pg_database d WHERE datconnlimit <> -2 AND (datname = $1 OR oid::text = $2)`;
 
+const USED_DATABASES = `SELECT datname FROM pg_database d
+  WHERE EXISTS (SELECT FROM pg_shdepend WHERE dbid = d.oid AND classid = 'pg_class'::regclass AND deptype = 'o')`;
+
 /** The roles that own something or have privileges in this database, or on the relations in $1. */
 const HOLDERS = `SELECT pg_get_userbyid(refobjid) AS name, bool_or(deptype = 'o' AND classid = 'pg_class'::regclass) AS "ownsTables"
   FROM pg_shdepend WHERE ${REFERS_HERE} AND deptype IN ('o', 'a')
@@ -63,20 +71,20 @@ export async function readAccess(
   const { id } = await selectRow<{ id: string }>(query, SYSTEM_ID);
   const { view } = context.cluster();
   const systemIds = [id, ...formerSystemIds(view && lastRestore(view))];
-  const verifiers = catalog.roles.map(({ verifier }) => verifier);
-  const isOwn = earlier?.isOwn ?? isOwnDump(stored.dump, stored.roles, { systemIds, verifiers });
+  const cluster = { systemIds, roles: catalog.roles, isEmpty: (await query(USED_DATABASES)).length === 0 };
+  const isOwn = earlier?.isOwn ?? isOwnDump(stored.dump, stored.roles, cluster);
+  const isGuess = systemIds.every((each) => each !== stored.dump.system_id);
   const { name, owner, grants } = stored.dumped;
   if (!isOwn) return { ...foreign, owner, grants, coOwners: coOwnersOf(catalog, owner, groupName(name, 'owner')) };
   const dumped = stored.dump.system_id === id ? stored.dumped : { ...stored.dumped, oid: undefined };
   const databases = await selectRows<LiveDatabase>(query, DATABASES, [name, dumped.oid ?? null]);
   const [memberships, createsRoles] = [membershipsIn(stored.roles), request.roles === true];
-  return { catalog, isOwn, ...successionOf({ dumped, memberships, catalog, databases, createsRoles }) };
+  return { catalog, isOwn, isGuess, ...successionOf({ dumped, memberships, catalog, databases, createsRoles }) };
 }
 
 /** The roles with access to a database in which a user has tables. A new cluster has no such database. */
 async function liveRoles(query: Query, catalog: Catalog): Promise<ReadonlySet<string>> {
-  const rows = await query(`SELECT datname FROM pg_database d
-    WHERE EXISTS (SELECT FROM pg_shdepend WHERE dbid = d.oid AND classid = 'pg_class'::regclass AND deptype = 'o')`);
+  const rows = await query(USED_DATABASES);
   const databases = new Set(rows.map(({ datname }) => datname));
   const direct = catalog.roles.filter((role) =>
     [...role.neededIn, ...role.grantedOn, groupOf(role)?.database].some((name) => databases.has(name)),
@@ -93,22 +101,50 @@ async function liveRoles(query: Query, catalog: Catalog): Promise<ReadonlySet<st
 export async function provideRoles(
   query: Query,
   { source, request: { roles, revive = [], allow_administered: allowsAdministered } }: Restore,
-  { catalog, formerOwners, isOwn }: Access,
+  access: Access,
 ): Promise<Omit<RolePlan, 'statements'>> {
+  const { catalog, formerOwners, isOwn } = access;
   const standIns = formerOwners.filter((name) => roleNamed(catalog, name) === undefined && !revive.includes(name));
   const existing = new Set([...catalog.roles.map(({ name }) => name), ...standIns]);
-  const incomplete = catalog.roles
-    .filter(({ comment, attributes }) => comment === WITHOUT_LOGIN && attributes.length === 0)
-    .map(({ name }) => name);
   const script = roles === true ? (source.stored?.roles ?? '') : '';
   const live = await liveRoles(query, catalog);
   const { statements, ...plan } = isOwn
-    ? droppedRoles(script, existing, revive, incomplete)
+    ? droppedRoles(script, existing, revive, incompleteRoles(catalog))
     : missingRoles(script, existing, ({ role, member }) => live.has(role) && !revive.includes(member));
   const joining = membershipsIn(statements.join('\n')).map(({ member }) => member);
   if (!isOwn && allowsAdministered !== true) refuseAdministered(joining, { catalog });
-  await createRoles(query, [...standIns.flatMap(createStandIn), ...statements]);
-  return plan;
+  const bare = isOwn ? plan.names.filter((name) => !revive.includes(name)) : [];
+  await createRoles(query, [
+    ...standIns.flatMap(createStandIn),
+    ...statements,
+    ...keptAdministration(script, bare, access),
+  ]);
+  return { ...plan, notes: [...plan.notes, ...guessNotes(script, [...standIns, ...bare], access)] };
+}
+
+/** The dropped roles that an earlier restore has brought back. */
+export function incompleteRoles({ roles }: Catalog): readonly string[] {
+  return roles
+    .filter(({ comment, attributes }) => comment === WITHOUT_RIGHTS && attributes.length === 0)
+    .map(({ name }) => name);
+}
+
+/** An application must be able to use or drop a role of its own that comes back under its name. */
+function keptAdministration(
+  script: string,
+  bare: readonly string[],
+  { owner, formerOwners }: Access,
+): readonly string[] {
+  if (owner === undefined || bare.includes(owner)) return [];
+  const groups = rolesWith(script, 'NOLOGIN').filter((name) => bare.includes(name));
+  return ownerAdministration(script, groups, owner, formerOwners);
+}
+
+/** Where the origin is certain, nothing may suggest reviving a login, whose password may have leaked. */
+function guessNotes(script: string, dropped: readonly string[], { isGuess }: Access): readonly string[] {
+  if (isGuess !== true || !rolesWith(script, 'LOGIN').some((name) => dropped.includes(name))) return [];
+  const options = shellCommand(...dropped.flatMap((name) => ['--revive', name]));
+  return [`the dump seems to be from this cluster; only if it is from another one, repeat the restore with ${options}`];
 }
 
 /** Runs in the loaded database. Returns the former owners that had something in it. */

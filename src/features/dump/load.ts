@@ -6,6 +6,7 @@ import { shellCommand } from '../../system/shell-quote.ts';
 import type { DumpFile } from './dump-file.ts';
 import { newTableName, restoredName } from './names.ts';
 import { LOOKUP_OBJECTS, withoutLookup } from './old-lookup.ts';
+import { passesOf } from './passes.ts';
 import { SCHEDULER_OBJECTS, scriptFilter, splitContents } from './scheduler.ts';
 import { countRows, isIndex, partsOf, qualified, type Relation, renameTable } from './table.ts';
 import type { Task, Tools } from './tools.ts';
@@ -17,6 +18,8 @@ export interface OpenDump {
   readonly format: DumpFile['format'];
   /** Everything except pg_cron and PgBouncer's lookup function. */
   readonly load: Load;
+  /** Fills the materialized views. Undefined if `load` does. */
+  readonly refresh?: Load | undefined;
   /** Undefined if the dump has no pg_cron. The command prints its SQL. */
   readonly scheduler?: { readonly command: readonly string[]; readonly dependents: readonly string[] };
 }
@@ -41,11 +44,12 @@ async function run(tools: Tools, command: readonly string[], name?: string): Pro
   if (detail !== undefined) throw new Refusal(DUMP_ERRORS.restoreFailed({ detail }));
 }
 
-export function openDump(tools: Tools, file: DumpFile): Promise<OpenDump> {
-  return file.format === 'custom' ? openArchive(tools, file) : Promise.resolve(openScript(tools, file));
+/** The `limited` roles may lack rights that they had when the dump was taken. */
+export function openDump(tools: Tools, file: DumpFile, limited: readonly string[]): Promise<OpenDump> {
+  return file.format === 'custom' ? openArchive(tools, file, limited) : Promise.resolve(openScript(tools, file));
 }
 
-async function openArchive(tools: Tools, { path, format }: DumpFile): Promise<OpenDump> {
+async function openArchive(tools: Tools, { path, format }: DumpFile, limited: readonly string[]): Promise<OpenDump> {
   const list = async (option: string): Promise<string> => {
     const file = await tools.write('contents', '');
     await run(tools, [tools.program('pg_restore'), '--list', option, `--file=${file}`, path]);
@@ -64,10 +68,17 @@ async function openArchive(tools: Tools, { path, format }: DumpFile): Promise<Op
   const only = async (name: string, entries: string): Promise<string> =>
     `--use-list=${await tools.write(name, entries)}`;
   const rest = withoutLookup(split?.rest ?? contents, contents);
-  const load = rest === contents ? loader() : loader(await only('rest', rest));
-  if (split === undefined) return { format, load };
+  const { passes, refresh: views } = passesOf(contents, rest, limited);
+  const load: Load = async (database, ...args) => {
+    for (const pass of passes) {
+      const selection = pass.list === contents ? [] : [await only('rest', pass.list)];
+      await loader(...selection, ...(pass.isOwnerless ? ['--no-owner'] : []))(database, ...args);
+    }
+  };
+  const refresh = views === '' ? undefined : loader(await only('views', views));
+  if (split === undefined) return { format, load, refresh };
   const command = [tools.program('pg_restore'), '--file=-', await only('scheduler', split.scheduler), path];
-  return { format, load, scheduler: { command, dependents: split.dependents } };
+  return { format, load, refresh, scheduler: { command, dependents: split.dependents } };
 }
 
 function openScript(tools: Tools, { path, format, isDump, hasScheduler, hasLookup }: DumpFile): OpenDump {

@@ -5,7 +5,7 @@ import { identifier } from '../../postgres/bootstrap/create-roles.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type Catalog, membersOf, readCatalog, roleNamed } from '../admin/roles/catalog.ts';
 import { findGroup, groupName } from '../admin/roles/groups.ts';
-import { hasOtherRights, requireOwnership } from '../admin/roles/ownership.ts';
+import { actAs, hasOtherRights, requireOwnership } from '../admin/roles/ownership.ts';
 import { shareOwner } from '../admin/roles/plan-owner.ts';
 import type { Query } from '../feature.ts';
 import { ifAny } from '../import/lists.ts';
@@ -34,6 +34,8 @@ import { replaceInPolicies } from './replace-role.ts';
 import { usageError } from './request.ts';
 import { NAME, unquoted } from './roles.ts';
 import { SCHEDULER_OBJECTS, scriptFilter } from './scheduler.ts';
+import { WARNING_PREFIX } from './status.ts';
+import { coOwnersOf } from './succession.ts';
 import { countRows } from './table.ts';
 import type { Task } from './tools.ts';
 
@@ -74,14 +76,18 @@ export async function restoreOwned(
   const destination = { ...found, locale: found.locale ?? file.stored?.dumped.options ?? null };
   const warnings = checkUser(user, destination);
   if (wish.request.allow_administered !== true) refuseAdministered([user, ...rolesOf(destination)], destination);
+  // Each phase repeats the warnings, because a client sees only the latest. The restore can be cancelled until the rename.
+  const report = (phase: string): void =>
+    task.progress({ phase, ...(warnings.length > 0 && { detail: WARNING_PREFIX + warnings.join('; ') }) });
+  report('checking the dump');
   const { extensions, omitted } = await scan(target, file);
   const staging = stagingFor(destination, scratch);
   try {
     await createStaging(target, destination, scratch, extensions);
     const loader = await openLoader(target, staging);
-    task.progress({ phase: 'loading the dump' });
+    report('loading the dump');
     const leftOut = [...omitted, ...(await load(target, loader, file))];
-    task.progress({ phase: 'analyzing' });
+    report('analyzing');
     await completeLoad(target, loader, JOBS);
     await asSuperuser(target, (query) => adaptPolicies(query, wish, destination), scratch);
     const [rows, notes] = await asSuperuser(
@@ -92,7 +98,8 @@ export async function restoreOwned(
     await readDestination(target, database);
     await task.passPointOfNoReturn();
     await renameStaging(target, staging, async (query) => {
-      for (const statement of ownerAccess(user, database, await readCatalog((_, work) => work(query))))
+      const catalog = await readCatalog((_, work) => work(query));
+      for (const statement of [...ownerAccess(user, database, catalog), ...coOwnerAccess(destination, catalog)])
         await query(statement);
     });
     const tidied = await tidyAfterRename(target, staging).catch((error: unknown) => [
@@ -126,7 +133,8 @@ async function adaptPolicies(query: Query, { source, access }: Wish, destination
 function checkUser(name: string, { database, owner, catalog }: Destination): readonly string[] {
   const user = roleNamed(catalog, name);
   if (user?.attributes.includes('LOGIN') !== true) throw new Refusal(ADMIN_ERRORS.noUser({ name }));
-  if (owner === name) return [];
+  const shared = (names: string): string => `these users have owner access too: ${names}`;
+  if (owner === name) return ifAny(coOwnersOf(catalog, name, groupName(database, 'owner')), shared);
   if (owner === groupName(database, 'owner')) {
     const others = membersOf(catalog, owner).flatMap((each) => (each === user ? [] : each.name));
     // The group has outlived a dropped database, and would give the new data to that one's owners.
@@ -138,7 +146,7 @@ function checkUser(name: string, { database, owner, catalog }: Destination): rea
       throw usageError(
         `${others.join(', ')} owned an earlier database "${database}", and would own this one too; choose another name`,
       );
-    return ifAny(others, (names) => `these users have owner access too: ${names}`);
+    return ifAny(others, shared);
   }
   const ownership = requireOwnership(database, catalog);
   if (!ownership.members.includes(user) && hasOtherRights(ownership.owner, ownership))
@@ -152,6 +160,14 @@ function ownerAccess(name: string, database: string, catalog: Catalog): readonly
     return shareOwner({ name, attributes: ['LOGIN'] }, requireOwnership(database, catalog)).statements;
   const group = findGroup(catalog, database, 'owner');
   return group === undefined ? [] : [`GRANT ${identifier(group.name)} TO ${identifier(name)}`];
+}
+
+/** The setting with which the other owners act as the first was dropped with the earlier database of this name. */
+function coOwnerAccess({ database, owner, catalog: before }: Destination, catalog: Catalog): readonly string[] {
+  if (before.databases.some(({ name }) => name === database)) return [];
+  return coOwnersOf(catalog, owner, groupName(database, 'owner')).flatMap((name) =>
+    actAs({ name, attributes: ['LOGIN'] }, owner, database),
+  );
 }
 
 function sqlOf(target: LoadTarget, { format, path }: DumpFile): Command {

@@ -41,7 +41,7 @@ const USER_MAPPINGS = `SELECT format('CREATE USER MAPPING IF NOT EXISTS FOR %1$s
   FROM pg_user_mappings WHERE umuser = former`;
 
 /** The dump's event triggers must not fire. The commit that ends the restore waits for the standbys, and so covers these. */
-const SESSION = 'SET session_replication_role = replica; SET synchronous_commit = off';
+export const SESSION = 'SET session_replication_role = replica; SET synchronous_commit = off';
 
 /** Each object has its own transaction, so that their number cannot fill the lock table. */
 export async function replaceRole(query: Query, move: Reassignment): Promise<void> {

@@ -9,21 +9,24 @@ import { roleNamed } from '../admin/roles/catalog.ts';
 import type { Query } from '../feature.ts';
 import { ifAny } from '../import/lists.ts';
 import { extensionOf } from '../import/source/survey.ts';
-import { admitPgbouncer, dropSubscriptions } from '../import/staging/staging.ts';
+import { admitPgbouncer, dropSubscriptions, hasPgbouncer } from '../import/staging/staging.ts';
 import {
   type Access,
   checkHolders,
   handOver,
   hasAdministeredRoles,
+  incompleteRoles,
   openingStatements,
   provideRoles,
   readAccess,
   type Restore,
 } from './access.ts';
 import { loadScheduler, loadTable, type OpenDump, openDump } from './load.ts';
+import { grantLostPrivileges } from './lost-privileges.ts';
 import { restoredName } from './names.ts';
 import { restoreOwned } from './owned.ts';
 import type { DumpRestoreRequest } from './request.ts';
+import { releaseOutcome } from './returned-roles.ts';
 import { createScratch, dropScratches, newScratchName } from './scratch.ts';
 import { sourceOf } from './source.ts';
 import type { DumpRestored } from './status.ts';
@@ -60,6 +63,7 @@ export async function restoreDump(context: Context, request: DumpRestoreRequest,
   // On a replica, the loaded data arrives through replication.
   const fills = member === undefined ? [] : [member.dataDir, join(member.dataDir, 'pg_wal')];
   return withTools(context, { activity: 'restore', signal, fills }, async (tools) => {
+    let created: readonly string[] = [];
     try {
       // The stand-ins of an interrupted restore must not pass for existing roles.
       await dropScratches(context, tools, scratch);
@@ -69,16 +73,17 @@ export async function restoreDump(context: Context, request: DumpRestoreRequest,
         const found = await readAccess(query, restore);
         return [found, await provideRoles(query, restore, found)] as const;
       });
+      created = roles.names;
       const job = { ...restore, tools, task, scratch, database, access, createdRoles: roles.names };
       const loaded = await load(job);
-      const result = { source: request.dump ?? source.path, database, table: null, created_roles: roles.names };
-      return { ...result, ...loaded, notes: [...roles.notes, ...loaded.notes] };
+      const kept = releaseOutcome(created, await dropScratches(context, tools, scratch, created));
+      const result = { source: request.dump ?? source.path, database, table: null, created_roles: kept.names };
+      return { ...result, ...loaded, notes: [...roles.notes, ...kept.notes, ...loaded.notes] };
     } catch (error) {
+      await dropScratches(context, tools, scratch, created);
       throw error instanceof Refusal
         ? withRoleHint(error)
         : withRoleHint(new Refusal(DUMP_ERRORS.restoreFailed({ detail: reasonOf(error) })));
-    } finally {
-      await dropScratches(context, tools, scratch);
     }
   });
 }
@@ -89,13 +94,38 @@ async function load(job: Job): Promise<Loaded> {
   if (user !== undefined) return tools.asTarget((target) => restoreOwned(target, { ...job, user }, task));
   await newScratch(job);
   task.progress({ phase: 'loading the dump' });
-  const dump = await openDump(tools, source);
+  const dump = await openDump(tools, source, await limitedRoles(job));
   if (table === undefined) return loadDatabase(job, dump);
   const notes: string[] = [];
   const settleTable = async (parts: readonly Relation[]): Promise<void> => {
     notes.push(...(await settle(job, parts)).notes);
   };
   return { ...(await loadTable(tools, dump, { scratch, database, table, as, settle: settleTable }, task)), notes };
+}
+
+/** The roles that this restore or an earlier one has created. */
+function restoredRoles({ createdRoles, access }: Job): readonly string[] {
+  return [...createdRoles, ...incompleteRoles(access.catalog)];
+}
+
+async function limitedRoles(job: Job): Promise<readonly string[]> {
+  const names = [...restoredRoles(job), ...job.access.formerOwners];
+  const rows = await job.tools.sql(undefined, (query) =>
+    query('SELECT rolname FROM pg_roles WHERE rolname = ANY ($1::name[]) AND NOT rolsuper', [names]),
+  );
+  return rows.map(({ rolname }) => String(rolname));
+}
+
+/** Gives the owners of views the rights that those need, and then fills the materialized ones. Returns notes. */
+async function completeViews(job: Job, { refresh }: OpenDump): Promise<readonly string[]> {
+  const { tools, scratch, source } = job;
+  await tools.sql(scratch, (query) =>
+    grantLostPrivileges(query, scratch, source.stored?.roles ?? '', restoredRoles(job)),
+  );
+  if (refresh === undefined) return [];
+  const { notes } = await settle(job);
+  await refresh(scratch, '--jobs=2');
+  return notes;
 }
 
 function newScratch({ tools, scratch, access, source }: Job): Promise<void> {
@@ -112,9 +142,11 @@ async function loadDatabase(job: Job, dump: OpenDump): Promise<Loaded> {
     await newScratch(job);
   }
   await dump.load(scratch, '--jobs=2');
+  const handedOver = await completeViews(job, dump);
   // An SQL file's subscriptions name the replication slots of the original.
   await tools.sql(scratch, (query) => dropSubscriptions(query, scratch));
-  await tools.sql(scratch, admitPgbouncer);
+  const isPooled = await tools.sql(undefined, hasPgbouncer);
+  await tools.sql(scratch, (query) => admitPgbouncer(query, isPooled));
   task.progress({ phase: 'counting rows' });
   const rows = await tools.sql(scratch, countRows);
   const owners = source.stored === undefined ? await tools.sql(scratch, ownerNotes) : [];
@@ -130,7 +162,13 @@ async function loadDatabase(job: Job, dump: OpenDump): Promise<Loaded> {
   const unknown = access.grants === undefined && owners.length === 0 ? [UNKNOWN_RIGHTS] : [];
   return {
     rows,
-    notes: [...(await restoreScheduler({ ...job, access }, dump)), ...owners, ...notes, ...unknown, ...closed],
+    notes: [
+      ...(await restoreScheduler({ ...job, access }, dump)),
+      ...owners,
+      ...new Set([...handedOver, ...notes]),
+      ...unknown,
+      ...closed,
+    ],
   };
 }
 

@@ -20,8 +20,10 @@ export interface RolePlan {
 
 /** The comment on a role that has a former owner's name while a dump is loaded. */
 export const STAND_IN = 'Kornak: stand-in during a restore';
-/** The comment on a dropped login that has returned. `--revive` can still complete it. */
+/** The comment on a dropped login that has its name back while a dump is loaded. */
 export const WITHOUT_LOGIN = 'Kornak: restored without login';
+/** The comment on a dropped role that stays, because restored data refers to it. `--revive` can still complete it. */
+export const WITHOUT_RIGHTS = 'Kornak: restored without its memberships';
 
 export const NAME = String.raw`("(?:[^"]|"")+"|[^\s";]+)`;
 /** One statement, whose quoted parts may have semicolons and line breaks. */
@@ -30,6 +32,7 @@ const ROLE = new RegExp(`^(?:CREATE|ALTER|COMMENT ON) ROLE ${NAME}`);
 const MEMBERSHIP = new RegExp(`^GRANT ${NAME} TO ${NAME}`);
 const ADMINISTRATION = new RegExp(`^GRANT ${NAME} TO ${NAME} WITH ADMIN OPTION`);
 const ATTRIBUTES = new RegExp(`^ALTER ROLE ${NAME} WITH ([A-Z ]+)`);
+const GROUP_COMMENT = /^COMMENT .* IS 'Kornak: [\w-]+ role';$/;
 const GRANTOR = new RegExp(` GRANTED BY ${NAME};$`);
 
 export function unquoted(name: string): string {
@@ -51,6 +54,40 @@ function subjectOf(statement: string): string {
 
 function rolesIn(statements: readonly string[]): readonly string[] {
   return statements.filter((text) => text.startsWith('CREATE ROLE ')).map(subjectOf);
+}
+
+/** The dump's roles that have an attribute, such as LOGIN. */
+export function rolesWith(script: string, attribute: string): readonly string[] {
+  return (script.match(STATEMENT) ?? [])
+    .filter((text) => ATTRIBUTES.exec(text)?.[2]?.split(' ').includes(attribute))
+    .map(subjectOf);
+}
+
+/** The role itself, and those whose privileges it inherited at the time of the dump. */
+export function inheritedBy(script: string, name: string): readonly string[] {
+  const excepted = rolesWith(script, 'NOINHERIT');
+  const memberships = (script.match(STATEMENT) ?? [])
+    .filter((text) =>
+      excepted.includes(subjectOf(text)) ? text.includes(' INHERIT TRUE') : !text.includes(' INHERIT FALSE'),
+    )
+    .flatMap((text) => membershipOf(text) ?? []);
+  const names = new Set([name]);
+  for (const each of names) for (const { role, member } of memberships) if (member === each) names.add(role);
+  return [...names];
+}
+
+/** Lets the data's owner administer those of `roles` that it or a former owner did. */
+export function ownerAdministration(
+  script: string,
+  roles: readonly string[],
+  owner: string,
+  formerOwners: readonly string[],
+): readonly string[] {
+  return (script.match(STATEMENT) ?? []).flatMap((text) => {
+    const role = unquoted(ADMINISTRATION.exec(text)?.[1] ?? '');
+    if (!roles.includes(role) || ![owner, ...formerOwners].includes(subjectOf(text))) return [];
+    return text.replace(GRANTOR, ';').replace(MEMBERSHIP, () => `GRANT ${identifier(role)} TO ${identifier(owner)}`);
+  });
 }
 
 /** Whether the statement defines one of these roles, its memberships or its administrators. */
@@ -100,29 +137,22 @@ export function droppedRoles(
   const revived = revive.filter((name) => names.includes(name) || incomplete.includes(name));
   const bare = names.filter((name) => !revived.includes(name));
   const bareWith = (attribute: string): readonly string[] =>
-    all
-      .filter((text) => ATTRIBUTES.exec(text)?.[2]?.split(' ').includes(attribute))
-      .map(subjectOf)
-      .filter((name) => bare.includes(name));
+    rolesWith(script, attribute).filter((name) => bare.includes(name));
   const isKept = (text: string): boolean =>
     bare.includes(subjectOf(text))
-      ? text.startsWith('COMMENT ') || bare.includes(membershipOf(text)?.role ?? '')
+      ? GROUP_COMMENT.test(text) || bare.includes(membershipOf(text)?.role ?? '')
       : defines(text, revived) && !text.startsWith('CREATE ');
   const logins = bareWith('LOGIN');
   const statements = [
     ...names.map((name) => `CREATE ROLE ${identifier(name)}`),
     ...bareWith('NOINHERIT').map((name) => `ALTER ROLE ${identifier(name)} NOINHERIT`),
     ...revived.map((name) => comment(name, '')),
+    ...bare.map((name) => comment(name, WITHOUT_RIGHTS)),
     ...all.filter(isKept),
     ...logins.map((name) => comment(name, WITHOUT_LOGIN)),
   ];
   const notes = [
-    ...ifAny(bare, (list) => `these dropped roles are back without login, password or access to live data: ${list}`),
-    ...ifAny(
-      logins,
-      (list) =>
-        `if the dump is from another cluster, repeat the restore with --revive for its owner and for each of ${list}`,
-    ),
+    ...ifAny(bare, (list) => `these dropped roles got no login, password or access to live data: ${list}`),
     ...ifAny(revived, (list) => `these roles have their old passwords and memberships again: ${list}`),
     ...ifAny(
       revive.filter((name) => !revived.includes(name)),
@@ -136,7 +166,7 @@ export function createStandIn(name: string): readonly string[] {
   return [`CREATE ROLE ${identifier(name)}`, comment(name, STAND_IN)];
 }
 
-function comment(name: string, text: string): string {
+export function comment(name: string, text: string): string {
   return `COMMENT ON ROLE ${identifier(name)} IS ${literal(text)}`;
 }
 

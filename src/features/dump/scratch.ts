@@ -6,6 +6,7 @@ import { literal } from '../../postgres/sql/sql-connection.ts';
 import { isOver } from '../../system/deadline.ts';
 import type { Query } from '../feature.ts';
 import { dropSubscriptions } from '../import/staging/staging.ts';
+import { type Released, releaseNames } from './returned-roles.ts';
 import { STAND_IN } from './roles.ts';
 import type { Context, Tools } from './tools.ts';
 
@@ -37,9 +38,14 @@ export async function createScratch(
 
 /**
  * Includes what an interrupted restore left. After a cancellation, another restore may have begun, so only `own` is dropped,
- * and only the local server can still be reached. If that is a replica, the next restore cleans up.
+ * and only the local server can still be reached. If that is a replica, the next restore cleans up. `created` are this restore's roles.
  */
-export async function dropScratches({ member, log }: Context, tools: Tools, own: string): Promise<void> {
+export async function dropScratches(
+  { member, log }: Context,
+  tools: Tools,
+  own: string,
+  created: readonly string[] = [],
+): Promise<Released> {
   const sql: Tools['sql'] = (database, work) =>
     member !== undefined && isOver(tools.deadline)
       ? member.sql({ timeoutMs: CLEAN_UP_MS, ...(database !== undefined && { database }) }, work)
@@ -55,10 +61,13 @@ export async function dropScratches({ member, log }: Context, tools: Tools, own:
       await sql(undefined, (query) => query(`DROP DATABASE ${name}`));
       await sql(undefined, (query) => query(`DROP ROLE IF EXISTS ${name}`));
     }
-    await sql(undefined, async (query) => {
+    return await sql<Released>(undefined, async (query) => {
       for (const { name } of await query(STAND_INS, [STAND_IN])) await query(`DROP ROLE ${String(name)}`);
+      // A scratch database that is left belongs to another restore, which needs the names.
+      return (await query(SCRATCHES)).length > 0 ? new Map<string, null>() : releaseNames(query, created);
     });
   } catch (error) {
     log.log('WARNING', `could not drop the scratch database or its roles: ${reasonOf(error)}`);
+    return new Map<string, null>();
   }
 }

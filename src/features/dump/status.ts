@@ -42,6 +42,9 @@ export const DUMP_LISTING = z.object({
 });
 export type DumpListing = Shape<typeof DUMP_LISTING>;
 
+/** Starts the `detail` of a restore's progress if that is a warning. */
+export const WARNING_PREFIX = 'Warning: ';
+
 export const DUMP_RESTORED = z.object({
   /** The dump's id, or the file. */
   source: z.string(),

@@ -11,7 +11,15 @@ import { runSteps } from '../admin/roles/change.ts';
 import { isVerifierOf, scramVerifier } from '../../postgres/sql/password-verifier.ts';
 import { passwordClause } from '../admin/roles/steps.ts';
 import type { LocalMember } from '../feature.ts';
-import { AUTH_FUNCTION_SQL, AUTH_USER, CAN_LOOK_UP, DATABASES_SQL } from '../routing/pgbouncer/auth-sql.ts';
+import {
+  AUTH_FUNCTION_SQL,
+  AUTH_USER,
+  CAN_LOOK_UP,
+  DATABASES_SQL,
+  HAS_POOLER_SQL,
+  isAdministeredSql,
+  isAdmittedSql,
+} from '../routing/pgbouncer/auth-sql.ts';
 import { passwordInAuthFile } from '../routing/pgbouncer/config.ts';
 import { unsafeLookups } from '../routing/pgbouncer/unsafe-lookups.ts';
 import { IS_COMPLETE_SQL, PASSWORD_SQL, SCHEMA_SQL } from './schema.ts';
@@ -35,15 +43,14 @@ export async function readPassword(server: Server): Promise<Redacted<string>> {
 /** Returns what it changed. Throws Refusal. */
 export function repairProbe(server: Server): Promise<readonly string[]> {
   return repairing(PROBE_NAME, async () => {
-    const changes = [...(await createOwnDatabase(server)), ...(await createRole(server, PROBE_NAME))];
+    const changes = [...(await createOwnDatabase(server)), ...(await provideRole(server, PROBE_NAME))];
     const isComplete = (await firstRow(server, IS_COMPLETE_SQL, PROBE_NAME))?.['complete'] === true;
     if (!isComplete || (await firstRow(server, PASSWORD_SQL, PROBE_NAME)) === undefined) {
       await change(server, SCHEMA_SQL, PROBE_NAME);
       changes.push(`set up the tables and privileges in database ${PROBE_NAME}`);
     }
     changes.push(...(await allowLogin(server, PROBE_NAME, (await readPassword(server)).reveal())));
-    const hasPooler = (await readRole(server, AUTH_USER)) !== undefined;
-    return [...changes, ...(hasPooler ? await createLookups(server, [PROBE_NAME]) : [])];
+    return [...changes, ...((await hasPooler(server)) ? await createLookups(server, [PROBE_NAME]) : [])];
   });
 }
 
@@ -56,15 +63,15 @@ export function repairPooler(
     const [beside] = member.configPaths.map((path) => join(dirname(path), 'secrets/pgbouncer-users.txt'));
     const file = authFile ?? beside;
     const password = file && passwordInAuthFile((await readIfPresent(file)) ?? '');
-    if (password === undefined && authFile === undefined) return secureLookups(member);
+    if (password === undefined && authFile === undefined) return secureLookups(member, await hasPooler(member));
     if (password === undefined || /^(SCRAM-SHA-256\$|md5[0-9a-f]{32}$)/.test(password))
       throw new Error(`${file} does not have its password in clear text`);
     const databases = await member.sql({ timeoutMs: SQL_MS }, (query) => query(DATABASES_SQL));
     const names = databases.map(({ datname }) => String(datname));
     return [
-      ...(await createRole(member, AUTH_USER)),
+      ...(await provideRole(member, AUTH_USER)),
       ...(await allowLogin(member, AUTH_USER, password)),
-      ...(await secureLookups(member)),
+      ...(await secureLookups(member, true)),
       ...(await createLookups(member, names)),
     ];
   });
@@ -90,10 +97,26 @@ export async function createOwnDatabase(server: Server): Promise<readonly string
   return [`created database ${PROBE_NAME}`];
 }
 
-async function createRole(server: Server, name: string): Promise<readonly string[]> {
-  if ((await readRole(server, name)) !== undefined) return [];
-  await change(server, `CREATE ROLE ${name}`);
-  return [`created role ${name}`];
+async function hasPooler(server: Server): Promise<boolean> {
+  return (await firstRow(server, HAS_POOLER_SQL)) !== undefined;
+}
+
+/** Creates the role. If somebody else has done so, it shuts that user out before the role gets any rights. */
+async function provideRole(server: Server, name: string): Promise<readonly string[]> {
+  if ((await readRole(server, name)) === undefined) {
+    await change(server, `CREATE ROLE ${name}`);
+    return [`created role ${name}`];
+  }
+  const role = await firstRow(
+    server,
+    `SELECT ${isAdmittedSql(name)} AS admitted, ${isAdministeredSql(name)} AS administered`,
+  );
+  if (role?.['admitted'] === true) return [];
+  if (role?.['administered'] === true)
+    throw new Error('a role of that name is administered by a user; drop or rename it');
+  await change(server, `ALTER ROLE ${name} NOLOGIN`);
+  await change(server, `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '${name}'`);
+  return [];
 }
 
 async function allowLogin(server: Server, name: string, password: string): Promise<readonly string[]> {
@@ -118,14 +141,19 @@ async function createLookups(server: Server, databases: readonly string[]): Prom
 }
 
 /** The owner of one database can make its repair fail, which must not leave the others exposed. */
-async function secureLookups(server: Server): Promise<readonly string[]> {
+async function secureLookups(server: Server, isPooled: boolean): Promise<readonly string[]> {
   const changes: string[] = [];
   const failures: string[] = [];
-  for await (const database of unsafeLookups(server, { timeoutMs: SQL_MS }))
+  for await (const database of unsafeLookups(server, { timeoutMs: SQL_MS })) {
+    if (!isPooled)
+      throw new Error(
+        `database ${database} has a function ${AUTH_USER}.lookup, but the cluster is not set up for PgBouncer; drop the function`,
+      );
     await change(server, AUTH_FUNCTION_SQL, database).then(
       () => changes.push(`restricted the lookup of passwords in database ${database} to PgBouncer`),
       (error: unknown) => failures.push(`in database ${database}: ${reasonOf(error)}`),
     );
+  }
   if (failures.length > 0) throw new Error(failures.join('; '));
   return changes;
 }

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { SCHEDULER_ACCESS_SQL } from '../../../src/features/admin/roles/scheduler-access.ts';
 import { createStandIn } from '../../../src/features/dump/roles.ts';
 import { startImport } from '../../../src/features/import/start.ts';
+import { AUTH_FUNCTION_SQL } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
 import { LEFTOVERS, requestFor, startHosted, targetOn } from '../../support/imports.ts';
 import { startLoginServer } from '../../support/logins/server.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
@@ -23,7 +24,7 @@ const OBJECTS = `create table orders (id serial, number int generated always as 
 
 async function start(version: number, parameters = {}) {
   const lab = await startLoginServer(version, { parameters });
-  await lab.server.sql('create role kornak_pgbouncer');
+  await lab.server.sql(`create role kornak_pgbouncer; ${AUTH_FUNCTION_SQL}`);
   await lab.change({ kind: 'create-database', name: 'shop' });
   for (const [name, access] of [
     ['app', 'owner'],
@@ -84,7 +85,7 @@ describeVersions([13, 15, 18], 'a restore on PostgreSQL %i', (version) => {
     await restore({ ...source, as: 'first', roles: true });
     await expect(as('analyst', 'shop')).rejects.toMatchObject(NO_LOGIN);
     const rights = "rolcanlogin or rolbypassrls or pg_has_role(oid, 'shop_ro', 'member')";
-    expect(await server.sql(`select ${rights} as value from pg_roles where rolname = 'analyst'`)).toBe('false');
+    expect(await server.sql(`select ${rights} as value from pg_roles where rolname ~ '^analyst'`)).toBe('false');
     await expect(restore({ ...source, roles: true, revive: ['typo'] })).rejects.toThrow('no role "typo"');
     await restore({ ...source, as: 'second', roles: true, revive: ['analyst'] });
     expect(await as('analyst', 'shop', COUNT)).toBe('1');

@@ -95,6 +95,7 @@ test("a dump with the lookup function of Kornak 0.3 is restored, with or without
   await server.sql('alter role kornak_pgbouncer rename to other');
   await expectRestored('direct', '0');
   await server.sql('alter role other rename to kornak_pgbouncer');
+  await server.sql(AUTH_FUNCTION_SQL);
   await expectRestored('pooled', '1');
   const table = { file, database: 'shop', table: 'orders', as: 'copy' };
   expect(await restoreDump(server.dumpContext(server.dir), table, TASK)).toMatchObject({ rows: 1 });

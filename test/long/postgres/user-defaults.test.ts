@@ -38,6 +38,7 @@ test('lookup functions that other roles can call or replace are found and repair
   const server = await LoneServer.start();
   const member = { ...server.restoreHost().member, configPaths: [] };
   await server.sql('create role app login; create role kornak_pgbouncer login');
+  await server.sql(OLD_LOOKUP);
   const defaults = {
     granted:
       'alter default privileges grant usage on schemas to app; alter default privileges grant execute on functions to app',

@@ -5,7 +5,6 @@ import type { DumpRestoreRequest } from '../../../src/features/dump/request.ts';
 import { startImport } from '../../../src/features/import/start.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import { scramVerifier } from '../../../src/postgres/sql/password-verifier.ts';
-import { ADMIN_ERRORS } from '../../../src/errors/features/admin.ts';
 import { DUMP_ERRORS } from '../../../src/errors/features/dump.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
 import { requestFor, startHosted, targetOn } from '../imports.ts';
@@ -48,8 +47,6 @@ async function change(trial: Trial, text: string, wish: AccessChange, update: (m
 }
 
 export async function addUser(trial: Trial, name: string, grant?: Login['grant']): Promise<void> {
-  // A restore may have brought the name back, as a role without a login.
-  await trial.lab.change({ kind: 'drop-user', name });
   const password = trial.issuePassword(name);
   const wish = { kind: 'create-user', name, verifier: scramVerifier(password), grant } as const;
   await change(trial, `user create ${name} ${JSON.stringify(grant)}`, wish, (model) => {
@@ -74,7 +71,6 @@ const grantConnect: Command = async (trial) => {
     kind: 'create-user',
     name,
     grant: { database, access: 'connect' },
-    tolerated: ['CREATEROLE'],
   } as const;
   await change(trial, `user create ${name} with connect access to ${database}`, wish, ({ databases }) => {
     for (const each of databases) if (each.name === database) each.guests = [...each.guests, name];
@@ -97,17 +93,10 @@ const setPassword: Command = async (trial) => {
 
 async function dropLogin(trial: Trial, name: string | undefined): Promise<void> {
   if (name === undefined) return;
-  const drop = () =>
-    change(trial, `user drop ${name}`, { kind: 'drop-user', name }, (model) => {
-      model.logins = model.logins.filter((login) => login.name !== name);
-      for (const each of model.databases) each.guests = each.guests.filter((guest) => guest !== name);
-      for (const [database, first] of model.firstOwners) if (first === name) model.firstOwners.delete(database);
-    });
-  await drop().catch(async (error: unknown) => {
-    // Its objects in a restored copy cannot always be handed on.
-    if (!hasCode(error, ADMIN_ERRORS.userInUse)) throw error;
-    await dropDatabase(trial, 'copy');
-    await drop();
+  await change(trial, `user drop ${name}`, { kind: 'drop-user', name }, (model) => {
+    model.logins = model.logins.filter((login) => login.name !== name);
+    for (const each of model.databases) each.guests = each.guests.filter((guest) => guest !== name);
+    for (const [database, first] of model.firstOwners) if (first === name) model.firstOwners.delete(database);
   });
 }
 

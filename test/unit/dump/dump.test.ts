@@ -53,7 +53,25 @@ test.for<[string, string | undefined, number[], (string | null)[], boolean]>([
   ['without an identifier that is older than the cluster', undefined, [2025], [], false],
 ])('the origin of a dump %s', ([, id, years, verifiers, isOwn]) => {
   const dump = { system_id: id, started_at: '2024-01-16T02:00:00Z' };
-  expect(isOwnDump(dump, "'SCRAM-SHA-256$salted' 'md5abc'", { systemIds: years.map(idOf), verifiers })).toBe(isOwn);
+  const roles = verifiers.map((verifier) => ({ oid: '16384', name: 'app', verifier }));
+  const cluster = { systemIds: years.map(idOf), roles, isEmpty: false };
+  expect(isOwnDump(dump, "'SCRAM-SHA-256$salted' 'md5abc'", cluster)).toBe(isOwn);
+});
+
+test.for<[string, boolean]>([
+  ['app', false],
+  ['postgres', true],
+  ['kornak_probe', true],
+])('the origin of a dump without an identifier that shares only the verifier of %s', ([shared, isOwn]) => {
+  const roles = ['postgres', 'kornak_probe', 'app'].map((name, index) => ({
+    oid: String(10 + index),
+    name,
+    verifier: `SCRAM-${name}`,
+  }));
+  const cluster = { systemIds: [idOf(2020)], roles, isEmpty: false };
+  expect(
+    isOwnDump({ started_at: '2024-01-16T02:00:00Z' }, `CREATE ROLE kornak_probe; 'SCRAM-${shared}'`, cluster),
+  ).toBe(isOwn);
 });
 
 test('a default name fits in 63 bytes and keeps its suffix', () => {

@@ -5,7 +5,7 @@ import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type Catalog, membersOf, ownerOf, type Role, roleNamed } from './catalog.ts';
-import { findGroup, groupName } from './groups.ts';
+import { findGroup, groupName, groupOf } from './groups.ts';
 
 export interface Ownership {
   readonly database: string;
@@ -29,6 +29,24 @@ export function ownershipOf(database: string, catalog: Catalog): Ownership | und
   // The group is a member of the owner between the two steps of `planOwner`.
   const isRelated = owner === group || owner.memberOf.includes(group.name) || group.memberOf.includes(owner.name);
   return isRelated ? { database, group, owner, members: membersOf(catalog, group.name), catalog } : undefined;
+}
+
+/** A restored copy has no roles of its own. It shares the owners and the read-write and read-only roles of its original. */
+export function copyOwnershipOf(database: string, catalog: Catalog): Ownership | undefined {
+  const owner = roleNamed(catalog, ownerOf(catalog, database) ?? '');
+  if (owner === undefined || LOADER.test(database) || ownershipOf(database, catalog) !== undefined) return undefined;
+  const ownerGroups = catalog.roles
+    .filter(({ neededIn }) => neededIn.includes(database))
+    .flatMap((role) => groupOf(role) ?? [])
+    .map((each) => groupName(each.database, 'owner'));
+  const [group, second] = catalog.roles.filter(
+    (role) =>
+      ownerGroups.includes(role.name) &&
+      groupOf(role) !== undefined &&
+      (role === owner || owner.memberOf.includes(role.name)),
+  );
+  if (group === undefined || second !== undefined) return undefined;
+  return { database, group, owner, members: membersOf(catalog, group.name), catalog };
 }
 
 /** Like `ownershipOf`, but throws Refusal. */

@@ -10,6 +10,7 @@ import { groupOf, markGroup } from './groups.ts';
 import {
   actAs,
   checkNoLoad,
+  copyOwnershipOf,
   deleteSettings,
   endSessions,
   type Ownership,
@@ -54,11 +55,12 @@ function passwordWarnings(role: Role, catalog: Catalog): readonly string[] {
 
 function dropSteps(role: Role, catalog: Catalog): readonly SqlStep[] {
   const { name } = role;
-  const held = role.neededIn
-    .flatMap((database) => ownershipOf(database, catalog) ?? [])
-    .filter(({ members }) => members.includes(role));
+  const heldAs = (find: typeof ownershipOf): readonly Ownership[] =>
+    role.neededIn.flatMap((database) => find(database, catalog) ?? []).filter(({ members }) => members.includes(role));
+  const originals = heldAs(ownershipOf);
+  const held = [...originals, ...heldAs(copyOwnershipOf)];
   for (const ownership of held) checkNoLoad(ownership, catalog);
-  const [only, second] = held;
+  const [only, second] = originals;
   if (only !== undefined && second === undefined && canBecomeGroup(role, only, catalog))
     return becomeGroup(role, only, catalog);
   const foreign = role.neededIn.filter(

@@ -3,7 +3,8 @@ import { resolve } from 'node:path';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
-import { callFeature } from '../../../client/feature-client.ts';
+import { awaitTask, callFeature } from '../../../client/feature-client.ts';
+import type { TaskRecord } from '../../../core/model/task.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { followTask } from '../../../ctl/follow-task.ts';
 import { type Format, rowsFormat } from '../../../ctl/output/format.ts';
@@ -17,7 +18,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
 import { DUMP_API } from '../api.ts';
 import { checkedRestore, type DumpRestoreRequest, usageError } from '../request.ts';
-import type { Dump, DumpRestored } from '../status.ts';
+import { type Dump, type DumpRestored, WARNING_PREFIX } from '../status.ts';
 
 export interface ListFlags {
   readonly format?: Format;
@@ -148,8 +149,19 @@ async function runRestore(named: string | undefined, flags: RestoreFlags, sessio
   const member = holders.includes(leader.name) ? leader : (members.find(({ name }) => name === holders[0]) ?? leader);
   if (dryRun === true) return preview(checkedRestore(body), member, flags, session);
   const task = await callFeature(session, member, { ...DUMP_API.restore, body: checkedRestore(body) });
-  const result = await followTask(session, member, DUMP_API.restore, task);
+  const result = await followRestore(session, member, task);
   return print(session, flags, result, restoredText(result));
+}
+
+/** A warning gets a line of its own, because the progress line does not stay. */
+function followRestore(session: Session, member: Member, started: TaskRecord): Promise<DumpRestored> {
+  let last = '';
+  const onTask = ({ progress }: TaskRecord): void => {
+    const detail = progress?.detail ?? '';
+    if (detail !== last && detail.startsWith(WARNING_PREFIX)) session.terminal.talk(detail);
+    last = detail;
+  };
+  return awaitTask(session, { member, endpoint: DUMP_API.restore, started, onTask }, session.terminal);
 }
 
 function restoredText(result: DumpRestored): string {

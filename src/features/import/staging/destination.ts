@@ -63,9 +63,12 @@ export async function readDestination(primary: Primary, database: string, user?:
       (await query("select from pg_roles where rolsuper and pg_has_role($1::name, oid, 'member')", [role])).length > 0;
     const group = groupName(database, 'owner');
     const kept = existing === undefined || (await isSuperuser(existing.owner)) ? group : existing.owner;
-    // The group outlives a dropped copy, with its owner as a member.
+    // The group outlives a dropped copy, with its owner and those who act as it as members.
     const isFree =
-      kept === group && membersOf(catalog, group).every(({ name }) => name === user && existing === undefined);
+      kept === group &&
+      membersOf(catalog, group).every(
+        ({ name, memberOf }) => [name, ...memberOf].includes(user ?? '') && existing === undefined,
+      );
     const isUsable = user !== undefined && roleNamed(catalog, user) !== undefined && !(await isSuperuser(user));
     const owner = isFree && isUsable ? user : kept;
     const server = await selectRow<Pick<Destination, 'version' | 'locale' | 'freeWorkers'>>(query, SERVER, [database]);

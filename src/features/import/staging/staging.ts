@@ -12,7 +12,7 @@ import { groupName } from '../../admin/roles/groups.ts';
 import { accessStatements } from '../../admin/roles/plan-database.ts';
 import type { Query } from '../../feature.ts';
 import { errorText, selectRows } from '../../query.ts';
-import { AUTH_FUNCTION_SQL, AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
+import { AUTH_FUNCTION_SQL, HAS_POOLER_SQL } from '../../routing/pgbouncer/auth-sql.ts';
 import { type Extension, extensionOf, EXTENSIONS } from '../source/survey.ts';
 import { asSuperuser, inParallel, type LoadTarget, type Primary, type SqlWork, withSession } from '../target.ts';
 import type { Destination } from './destination.ts';
@@ -47,9 +47,6 @@ const LOADER_SETTINGS = [
   NO_TEMP_FILE_LIMIT,
 ];
 
-/** A user with CREATEROLE could have created a role with PgBouncer's name. */
-const IS_POOLER = `SELECT FROM pg_roles r WHERE rolname = $1 AND NOT EXISTS (
-  SELECT FROM pg_auth_members JOIN pg_roles m ON m.oid = member WHERE roleid = r.oid AND admin_option AND NOT m.rolsuper)`;
 const HAS_DEPENDENTS = '2BP01';
 const SUBSCRIPTIONS = `SELECT subname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = $1`;
 const IS_TRUSTED = `select from pg_available_extension_versions join pg_available_extensions using (name)
@@ -91,9 +88,10 @@ export async function createStaging(
   // Extensions come first, so that no object from the source can be called by their scripts. pg_cron needs the final name.
   const inherited = catalog.databases.some((it) => it.name === database) ? await extensionsIn(primary, database) : [];
   const all = [...extensions, ...inherited.filter((it) => it.name !== 'pg_cron')];
+  const isPooled = await asSuperuser(primary, hasPgbouncer);
   const prepare = async (query: Query): Promise<void> => {
     await query('SET search_path = pg_catalog');
-    await admitPgbouncer(query);
+    await admitPgbouncer(query, isPooled);
     await query(
       [`ALTER SCHEMA public OWNER TO ${identifier(owner)}`, ...accessStatements(database, owner, name)].join('; '),
     );
@@ -123,10 +121,15 @@ async function createExtension(query: Query, { name, schema }: Extension, owner:
     await query(`GRANT ${String(privileges)} ON ${String(relation)} TO ${identifier(owner)}`);
 }
 
+/** Runs in the agent's own database. */
+export async function hasPgbouncer(query: Query): Promise<boolean> {
+  return (await query(HAS_POOLER_SQL)).length > 0;
+}
+
 /** Neither template0 nor a dump has PgBouncer's lookup function. */
-export async function admitPgbouncer(query: Query): Promise<void> {
+export async function admitPgbouncer(query: Query, isPooled: boolean): Promise<void> {
   await query('SET session_replication_role = replica');
-  if ((await query(IS_POOLER, [AUTH_USER])).length > 0) await query(AUTH_FUNCTION_SQL);
+  if (isPooled) await query(AUTH_FUNCTION_SQL);
 }
 
 /** Gives the loading user a new password, which only this process knows, and finds an address at which it can log in. */

@@ -26,9 +26,19 @@ export const ANY_AUTH_QUERY = [
 export const DATABASES_SQL =
   'SELECT datname FROM pg_catalog.pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1';
 
-/** An expression: a user with CREATEROLE has taken the role's name, and can log in as it. */
-const IS_ADMINISTERED = `EXISTS (SELECT FROM pg_catalog.pg_auth_members m JOIN pg_catalog.pg_roles r ON r.oid = m.member
-    WHERE roleid = pg_catalog.to_regrole('${AUTH_USER}') AND admin_option AND NOT rolsuper)`;
+/** An expression: a user with CREATEROLE has taken the name of one of Kornak's roles, and can log in as it. */
+export function isAdministeredSql(role: string): string {
+  return `EXISTS (SELECT FROM pg_catalog.pg_auth_members m JOIN pg_catalog.pg_roles r ON r.oid = m.member
+    WHERE roleid = pg_catalog.to_regrole('${role}') AND admin_option AND NOT rolsuper)`;
+}
+
+/** An expression: one of Kornak's roles has been granted a superuser's database. Until then, any user may have created it. */
+export function isAdmittedSql(role: string): string {
+  return `EXISTS (SELECT FROM pg_catalog.pg_database JOIN pg_catalog.pg_roles r ON r.oid = datdba, pg_catalog.aclexplode(datacl)
+    WHERE rolsuper AND grantee = pg_catalog.to_regrole('${role}'))`;
+}
+
+const IS_ADMINISTERED = isAdministeredSql(AUTH_USER);
 
 /** Run it once, as a superuser. It creates the role or resets its password, which is sent only as a SCRAM verifier. */
 export function authRoleSql(password: string): string {
@@ -36,12 +46,22 @@ export function authRoleSql(password: string): string {
   IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = '${AUTH_USER}') THEN CREATE ROLE ${AUTH_USER}; END IF;
   IF ${IS_ADMINISTERED}
   THEN RAISE 'role ${AUTH_USER} is administered by another user, who could then read all password hashes; drop the role first'; END IF;
+  PERFORM pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity
+    WHERE usename = '${AUTH_USER}' AND NOT ${isAdmittedSql(AUTH_USER)};
 END $$;
 ALTER ROLE ${AUTH_USER} LOGIN PASSWORD '${scramVerifier(password)}';`;
 }
 
 /** An expression: this database has the current function, which only a superuser can have created. */
 export const HAS_CURRENT_LOOKUP = `pg_catalog.to_regrole('${AUTH_USER}') IS NOT NULL AND pg_catalog.to_regproc('${FUNCTION}') IS NOT NULL`;
+
+/**
+ * For the agent's own database. It returns a row if a superuser has set the cluster up for PgBouncer, and only then may another database
+ * get the function unasked. The role proves nothing: a user with CREATEROLE can create it through a role that it then drops.
+ */
+export const HAS_POOLER_SQL = `SELECT FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_roles o ON o.oid = proowner
+  WHERE p.oid IN (pg_catalog.to_regproc('${FUNCTION}'), pg_catalog.to_regproc('${AUTH_USER}.lookup')) AND o.rolsuper
+    AND pg_catalog.to_regrole('${AUTH_USER}') IS NOT NULL AND NOT ${IS_ADMINISTERED}`;
 
 /** An expression: this database has every lookup function that a PgBouncer of this cluster may call. */
 export const HAS_LOOKUP = `(${HAS_CURRENT_LOOKUP} AND (${HAS_HIDDEN_OLD_LOOKUP} OR NOT ${KEEPS_OLD_LOOKUP}))`;
