@@ -232,7 +232,7 @@ function roleOptionsOf({ databases, users }: ClusterFile): ClusterSpec['roleOpti
       canCreateDb: user.canCreateDb ?? first?.canCreateDb,
       canCreateRole: user.canCreateRole ?? first?.canCreateRole,
       connectionLimit: user.connectionLimit ?? first?.connectionLimit,
-      settings: first?.settings === undefined ? user.settings : { ...first.settings, ...user.settings },
+      settings: first?.settings === undefined ? user.settings : overridden(first.settings, user.settings),
     };
   });
 }
@@ -385,4 +385,16 @@ function* postgresMistakes({ name, postgres, proxy, dashboard, adopt }: ClusterS
   ];
   const repeated = ports.find((port, index) => ports.indexOf(port) !== index);
   if (repeated !== undefined) yield [['proxy'], `port ${repeated} is used twice`, 'give each service its own port'];
+}
+
+/** The names of settings are not case-sensitive. */
+function overridden<Value>(
+  inherited: Readonly<Record<string, Value>>,
+  own: Readonly<Record<string, Value>> = {},
+): Record<string, Value> {
+  const names = new Set(Object.keys(own).map((name) => name.toLowerCase()));
+  return {
+    ...Object.fromEntries(Object.entries(inherited).filter(([name]) => !names.has(name.toLowerCase()))),
+    ...own,
+  };
 }

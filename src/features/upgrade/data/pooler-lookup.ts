@@ -7,6 +7,9 @@ import type { Site } from '../journal.ts';
 import type { PgUpgrade } from './pg-upgrade.ts';
 
 const SQL_MS = 30_000;
+/** A user can create a function of that name, and must not get the real one for it. */
+const IS_OURS = `EXISTS (SELECT FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_roles o ON o.oid = proowner
+  WHERE pronamespace = pg_catalog.to_regnamespace('${AUTH_USER}') AND proname = 'lookup' AND o.rolsuper)`;
 
 /** The databases that have the current function. pg_upgrade cannot keep it, because it is in pg_catalog. */
 export async function databasesWithLookup(site: Site): Promise<readonly string[]> {
@@ -24,7 +27,7 @@ export async function setLookupHidden(site: Site, isHidden: boolean): Promise<vo
   const { member, signal } = site;
   // The users' event triggers must not record or refuse these statements.
   const script = `SET session_replication_role = replica; ${isHidden ? AUTH_FUNCTION_SQL : UNHIDE_OLD_LOOKUP_SQL}`;
-  for (const { database } of await inEachDatabase(site, `SELECT WHERE ${HAS_OLD_LOOKUP}`))
+  for (const { database } of await inEachDatabase(site, `SELECT WHERE ${HAS_OLD_LOOKUP} AND ${IS_OURS}`))
     await member.sql({ timeoutMs: SQL_MS, signal, database }, (query) => query(script));
 }
 
