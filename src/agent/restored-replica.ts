@@ -37,13 +37,17 @@ interface LeaderFork {
   readonly fork: HistoryEntry;
 }
 
-/** The leader's timeline, and where it began. Undefined while /history may still be that of an earlier leader. */
+/** The timeline that the leader's restore began, and where. Undefined while /history may still be that of an earlier leader. */
 function leaderFork(view: ClusterView): LeaderFork | undefined {
-  const [timeline, fork] = [leaderMember(view)?.data.timeline, view.history.value?.at(-1)];
+  const history = view.history.value ?? [];
+  const [timeline, fork] = [leaderMember(view)?.data.timeline, history.at(-1)];
   if (view.leader === undefined || timeline === undefined || fork === undefined) return undefined;
   const isCurrent =
     view.history.revision > view.leader.term ? timeline > fork.timeline : timeline === fork.timeline + 1;
-  return isCurrent ? { timeline, fork } : undefined;
+  if (!isCurrent) return undefined;
+  // An agent starts a restored server as a standby, so its promotion adds one more timeline.
+  const before = AT_TARGET.test(fork.reason) ? undefined : history.at(-2);
+  return before === undefined ? { timeline, fork } : { timeline: fork.timeline, fork: before };
 }
 
 /** Whether a running leader's recovery stopped at a target exactly where the local one has stopped. */

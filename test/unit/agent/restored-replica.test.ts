@@ -15,6 +15,18 @@ test('a replica that stopped where the leader did may follow it', () => {
   expect(isRestoredLikeLeader(local, view(led), 'a')).toBe(true);
 });
 
+test("the agent's own promotion of the restored leader is allowed for, but no later one", () => {
+  const followsAfter = (promotions: number) => {
+    const later = Array.from({ length: promotions }, (_, index) =>
+      forkAt(6000, 'no recovery target specified', 2 + index),
+    );
+    const value = [forkAt(5000), ...later].flatMap(({ history }) => history.value);
+    const members = [member('b', { role: 'primary', timeline: 2 + promotions })];
+    return isRestoredLikeLeader(local, view({ ...led, members, history: { value, revision: 20 } }), 'a');
+  };
+  expect([1, 2].map(followsAfter)).toEqual([true, false]);
+});
+
 test.each([
   ['stopped earlier than the leader', forkAt(5008)],
   ['stopped later than the leader', forkAt(4992)],
