@@ -42,9 +42,11 @@ const CHANGE = { share: 0.02, pages: 256 };
 const PART_CHARS = 2 ** 19;
 const ENTRY_CHARS = 80;
 
+/** The agent's database counts for a tenth, because monitoring alone uses hundreds of its pages in a second. */
 const COUNTERS = `select current_setting('block_size')::int as "pageBytes", pg_stat_get_buf_alloc() as allocations,
   pg_size_bytes(current_setting('shared_buffers')) as "buffersBytes",
-  (select sum(pg_stat_get_db_blocks_fetched(oid)) from pg_database where datname <> '${PROBE_NAME}') as uses`;
+  (select sum(pg_stat_get_db_blocks_fetched(oid) / case datname when current_database() then 10 else 1 end)
+    from pg_database where datname <> '${PROBE_NAME}') as uses`;
 
 export class Lister {
   readonly #context: FeatureContext<'cache'>;
