@@ -9,6 +9,7 @@ import {
   type RecordPlace,
 } from '../../../postgres/health/checksum-failures.ts';
 import type { Query } from '../../feature.ts';
+import { lockChains } from '../../lock-chains.ts';
 import { selectRow } from '../../query.ts';
 import { fromDisk } from './from-disk.ts';
 import { seconds } from './postgres-facts.ts';
@@ -168,17 +169,12 @@ const WAITERS = `
   where backend_type = 'client backend' and wait_event_type = 'Lock' and wait_event <> 'advisory'
     and query_start < now() - interval '1 second'`;
 
-/**
- * pg_blocking_pids locks the lock manager, so only one chain of blockers is followed, for a few steps. It starts at the median waiter,
- * which is most likely in the longest queue. A prepared transaction has the pid 0.
- */
-const CHAIN = `
-  select pid, 0 as depth from median
-  union all
-  select blocker.pid, depth + 1 from chain, lateral (
-    select b.pid from unnest(pg_blocking_pids(chain.pid)) b (pid) left join activity a using (pid)
-    order by a.wait_event_type is not distinct from 'Lock', a.xact_start nulls first limit 1) blocker
-  where depth < 8`;
+/** One chain of blockers is followed, for a few steps. It starts at the median waiter, which is most likely in the longest queue. */
+const CHAIN = lockChains('select pid from median', {
+  next: `select pid from unnest(blocked_by) b (pid) left join activity a using (pid)
+    order by a.wait_event_type is not distinct from 'Lock', a.xact_start nulls first limit 1`,
+  rowsMax: 9,
+});
 
 const LOCK_QUEUE_SQL = `
   select (select count(*) from waiters) as waiting, ${seconds('now() - query_start')} as wait_seconds,
@@ -231,13 +227,13 @@ const MULTIXACT_MEMBERS = `
   from pg_ls_dir('pg_multixact/members') where current_setting('server_version_num')::int < 190000`;
 
 const WORKLOAD = `
-  with recursive activity as materialized (
+  with activity as materialized (
     select pid, usename, datname, application_name, backend_type, state, wait_event_type, wait_event,
       xact_start, query_start, state_change, backend_xid, backend_xmin
     from pg_stat_activity where pid <> pg_backend_pid()),
   waiters as (${WAITERS}),
   median as (select * from waiters order by query_start offset (select count(*) / 2 from waiters) limit 1),
-  chain as (${CHAIN}),
+  chain as (select pid, row_number() over () - 1 as depth from (${CHAIN}) followed),
   transactions as (${TRANSACTIONS})
   select ${firstRow(CONNECTIONS)} as connections,
     ${firstRow(FULLEST_LIMIT)} as fullest_limit,

@@ -1,5 +1,6 @@
 // One sample of the sessions that are active or in a transaction: whose they are, what they run, what they wait for, and who blocks them.
 import type { Query } from '../../feature.ts';
+import { lockChains } from '../../lock-chains.ts';
 import { waitGroup } from '../charts.ts';
 import { type ClientName, clientKey, type Details } from '../details.ts';
 import type { Blocker, Series } from '../model.ts';
@@ -60,13 +61,15 @@ function activeSql(version: number): string {
     group by 1, 2, 3, 4, 5, 6`;
 }
 
+const CHAINS = lockChains(`select pid from stuck limit ${FOLLOWED_MAX}`, {
+  next: 'select pid from stuck where pid = blocked_by[1]',
+  rowsMax: 2 * FOLLOWED_MAX,
+});
+
 const QUEUES = `
-  with recursive stuck as materialized (
+  with stuck as materialized (
     select pid from pg_stat_get_activity(null) where wait_event_type = 'Lock' order by query_start),
-  chain as (
-    select pid, pg_blocking_pids(pid) as blocked_by from (select pid from stuck limit ${FOLLOWED_MAX}) oldest
-    union select stuck.pid, pg_blocking_pids(stuck.pid) from chain join stuck on stuck.pid = blocked_by[1]),
-  waiting as materialized (select distinct on (pid) * from (select * from chain limit ${2 * FOLLOWED_MAX}) followed)
+  waiting as materialized (select distinct on (pid) * from (${CHAINS}) followed)
   select pid, coalesce(blocked_by, case when wait_event_type = 'Lock' then '{}'::int[] end) as blocked_by,
     coalesce(nullif(application_name, ''), nullif(backend_type, 'client backend'), '') as application,
     coalesce(usename, '') as user, coalesce(datname, '') as database,

@@ -5,6 +5,7 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import { literal } from '../../../postgres/sql/sql-connection.ts';
 import type { FeatureEvent, LocalMember, Query } from '../../feature.ts';
 import { seconds } from '../../health/facts/postgres-facts.ts';
+import { lockChains } from '../../lock-chains.ts';
 import { errorText, jsonRows, selectRow } from '../../query.ts';
 import { secretsIn } from '../secrets.ts';
 import { databasesOf, relationNamer, serverOf, withMaskedQueries } from '../stats/collect-stats.ts';
@@ -22,8 +23,8 @@ import {
 } from './sessions.ts';
 import { checkedSession, sessionText } from './signal.ts';
 
-/** pg_blocking_pids locks the lock manager, and its result grows with the queue. Only the oldest waiters are traced. */
 const TRACED_MAX = 1_000;
+const OLDEST_WAITERS = `select pid from pg_stat_activity where wait_event_type = 'Lock' order by state_change limit ${TRACED_MAX}`;
 const STOP_MS = 3_000;
 const POLL_MS = 50;
 const WAITS_FOR_STANDBY = `wait_event is not distinct from 'SyncRep'`;
@@ -33,9 +34,7 @@ function utc(column: string): string {
 }
 
 const SESSIONS = `
-  with traced as materialized (
-    select pid, pg_blocking_pids(pid) as blocked_by from (
-      select pid from pg_stat_activity where wait_event_type = 'Lock' order by state_change limit ${TRACED_MAX}) oldest),
+  with traced as materialized (${lockChains(OLDEST_WAITERS)}),
   awaited as materialized (
     select distinct on (pid) pid, json_build_object('mode', mode, 'relation', relation::bigint,
       'target', locktype || coalesce(' ' || transactionid, '')) as lock

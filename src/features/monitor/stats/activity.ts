@@ -1,6 +1,7 @@
 // Sessions and their locks.
 import type { Query } from '../../feature.ts';
 import { seconds } from '../../health/facts/postgres-facts.ts';
+import { lockChains } from '../../lock-chains.ts';
 import { jsonRows, selectRow } from '../../query.ts';
 import type { StatsData, StatsRequest } from './stats.ts';
 
@@ -28,11 +29,10 @@ export function connectionStats(query: Query, { limit, database }: StatsRequest)
   return selectRow(query, CONNECTIONS, [limit, database ?? null]);
 }
 
-/** pg_blocking_pids locks the lock manager, so it is called only for sessions that wait. */
+const WAITERS = `select pid from pg_stat_activity where wait_event_type = 'Lock' and ($2::text is null or datname = $2)`;
+
 const LOCKS = `
-  with waiting as materialized (
-    select pid, pg_blocking_pids(pid) as blocked_by from pg_stat_activity
-    where wait_event_type = 'Lock' and ($2::text is null or datname = $2)),
+  with waiting as materialized (${lockChains(WAITERS)}),
   involved as (select pid from waiting union select unnest(blocked_by) from waiting)
   select (select count(*) from waiting) as waiting_count, ${jsonRows(`
     select i.pid, coalesce(w.blocked_by, '{}') as blocked_by, a.datname as database, a.usename as user,
