@@ -157,7 +157,8 @@ export const ALERTS_SETTINGS = plainSection({
     key: 'pool_wait',
     default: 5,
     min: 1,
-    description: 'Time that a client must have waited in PgBouncer before `pool_queue` fires.',
+    description:
+      'Time that a client must have waited in PgBouncer, or its queue must have stood still, before `pool_queue` fires.',
   }),
   pauseAgeMs: duration({
     key: 'pause_age',

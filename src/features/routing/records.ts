@@ -104,6 +104,7 @@ function decodeProxy(value: JsonRecord): (ProxyIdentity & ProxyReport) | undefin
     waiting: countField(value, 'waiting'),
     waitTimeoutSeconds: countField(value, 'waitTimeoutSeconds'),
     longestWaitSeconds: countField(value, 'longestWaitSeconds'),
+    stalledSeconds: countField(value, 'stalledSeconds'),
     reconnects: Array.isArray(reconnects) ? reconnects.map(String) : undefined,
     preparedFor: typeof preparedFor === 'string' ? preparedFor : undefined,
     holdsLoginsFor: textField(value, 'holdsLoginsFor'),

@@ -31,6 +31,8 @@ const PROXY_REPORT = z.object({
   waiting: z.number().optional(),
   /** PgBouncer: how long the first of them has waited. */
   longestWaitSeconds: z.number().optional(),
+  /** PgBouncer: how long a pool with waiting clients has had no server connection come free. Absent if its queues move. */
+  stalledSeconds: z.number().optional(),
   /** PgBouncer: its query_wait_timeout. 0 means no limit. */
   waitTimeoutSeconds: z.number().optional(),
   /** HAProxy's maxconn, or PgBouncer's max_client_conn. */

@@ -177,10 +177,14 @@ function offline(proxy: ProxyStatus, snapshot: Snapshot): Symptom {
 }
 
 function queue(proxy: ProxyStatus, { cluster, limits: { poolWaitMs }, isFromSetup }: Snapshot): Symptom | undefined {
-  const { waiting = 0, longestWaitSeconds: seconds = 0 } = proxy;
-  if (waiting === 0 || 1000 * seconds < poolWaitMs) return undefined;
+  const { waiting = 0, longestWaitSeconds: seconds = 0, stalledSeconds: stalled = 0 } = proxy;
+  if (waiting === 0 || 1000 * Math.max(seconds, stalled) < poolWaitMs) return undefined;
+  const age =
+    1000 * seconds < poolWaitMs
+      ? `whose pool has had no free connection for ${durationText(1000 * stalled)}`
+      : `for up to ${durationText(1000 * seconds)}`;
   return {
-    summary: `${waiting} ${waiting === 1 ? 'client waits' : 'clients wait'} in ${proxyName(proxy)}, for up to ${durationText(1000 * seconds)}`,
+    summary: `${waiting} ${waiting === 1 ? 'client waits' : 'clients wait'} in ${proxyName(proxy)}, ${age}`,
     causes: ['no_primary/', 'commits_blocked/'],
     evidence: [`kornak.alerts.pool_wait is ${durationText(poolWaitMs)}`],
     fix: `End the slow or idle transactions that occupy the pool. If there are none, check that PgBouncer is not paused and can log in, or raise default_pool_size or max_user_connections${isFromSetup === true ? ' under proxy.pgbouncer in the cluster file' : ''}.`,

@@ -3,12 +3,14 @@ import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import { flagOf } from '../../../core/model/tags.ts';
 import { durationText, sizeText } from '../../../core/model/units.ts';
 import { type Conditions, eachState, type Fix, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
+import type { WorkloadFacts } from '../facts/workload.ts';
 import { ctl, logsCommand, sentence, sqlFix } from '../fixes.ts';
 import { isUp, leaderOf, limitsOf, memberIn, type MemberSnapshot, type Snapshot } from '../snapshot.ts';
 import { bytesBetween, isBeingCreated, type MemberState, topologyOf } from '../topology.ts';
 
 /** The time that a new cluster has to get its synchronous standbys. */
 const FIRST_STANDBYS_MS = 600_000;
+const UNCONFIRMED_SECONDS = 10;
 
 export const REPLICATION_CONDITIONS = {
   commits_blocked: {
@@ -132,12 +134,13 @@ function commitsBlocked(snapshot: Snapshot): Symptoms {
   const withoutStandby = isStrict(snapshot) ? fewerStandbysThan(1, snapshot) : [];
   if (withoutStandby?.[0] !== undefined) return withoutStandby;
   const servers = snapshot.members.flatMap(({ facts }) => (facts?.workload ? [{ ...facts, ...facts.workload }] : []));
-  const found = servers.flatMap(({ member, postgres, blocked_commits: blocked }): readonly Symptom[] => {
-    if (!blocked) return [];
+  const found = servers.flatMap(({ member, postgres, ...workload }): readonly Symptom[] => {
+    const blocked = stuckCommits(workload);
+    if (blocked === undefined) return [];
     return [
       {
         member,
-        summary: `${blocked.count} ${blocked.count === 1 ? 'commit waits' : 'commits wait'} on ${member} for a synchronous standby; the oldest statement began ${durationText(1000 * blocked.seconds)} ago`,
+        summary: `${blocked.count} ${blocked.count === 1 ? 'commit waits' : 'commits wait'} on ${member} for a synchronous standby; ${blocked.age}`,
         evidence: (postgres?.replication ?? []).map(
           (it) =>
             `${it.name} (${it.sync_state}) has ${sizeText(it.flush_lag_bytes ?? 0)} to flush and ${sizeText(it.replay_lag_bytes ?? 0)} to replay`,
@@ -148,6 +151,13 @@ function commitsBlocked(snapshot: Snapshot): Symptoms {
     ];
   });
   return found.length > 0 || (servers.length > 0 && snapshot.view && withoutStandby) ? found : undefined;
+}
+
+function stuckCommits(workload: WorkloadFacts): { readonly count: number; readonly age: string } | undefined {
+  const { blocked_commits: old, unconfirmed_commits: any } = workload;
+  if (old) return { count: old.count, age: `the oldest statement began ${durationText(1000 * old.seconds)} ago` };
+  if (!any || any.seconds < UNCONFIRMED_SECONDS) return undefined;
+  return { count: any.count, age: `no commit has been confirmed for ${durationText(1000 * any.seconds)}` };
 }
 
 function lagging(member: MemberState, snapshot: Snapshot): Symptoms {

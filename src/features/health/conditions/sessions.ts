@@ -158,17 +158,24 @@ function statesOf({ waiting_for_lock: waiting, idle_in_transaction: open, idle }
 
 /**
  * The age of the blocker's transaction counts, because waiters with a timeout come and go. A queue for a busy row moves, and so has
- * a young blocker.
+ * a young blocker. WAL replay has no transaction.
  */
+function heldSeconds(queue: LockQueue, { oldest_prepared: prepared }: WorkloadFacts): number {
+  const { blocker, wait_seconds: waited, seen_seconds: seen = 0 } = queue;
+  if (blocker?.state === 'startup') return Math.max(waited, seen);
+  return (queue.is_blocker_prepared ? prepared?.seconds : blocker?.transaction_seconds) ?? waited;
+}
+
 function lockQueue(member: string, workload: WorkloadFacts, limits: Thresholds): readonly SessionSymptom[] {
-  const { lock_queue: queue, oldest_prepared: prepared } = workload;
-  if (queue === null || queue.waiting < limits.lockQueueSessions) return [];
-  const heldSeconds = queue.is_blocker_prepared ? prepared?.seconds : queue.blocker?.transaction_seconds;
-  if (1000 * (heldSeconds ?? queue.wait_seconds) < limits.lockQueueAgeMs) return [];
+  const queues = workload.lock_queues ?? (workload.lock_queue === null ? [] : [workload.lock_queue]);
+  const stuck = queues.filter((each) => 1000 * heldSeconds(each, workload) >= limits.lockQueueAgeMs);
+  const [queue, count] = [stuck[0], stuck.reduce((sum, { waiting }) => sum + waiting, 0)];
+  if (queue === undefined || count < limits.lockQueueSessions) return [];
   const { who, fix, culprit } = blockerOf(queue);
-  const waiters = queue.waiting === 1 ? `1 session on ${member} waits` : `${queue.waiting} sessions on ${member} wait`;
+  const waiters = count === 1 ? `1 session on ${member} waits` : `${count} sessions on ${member} wait`;
+  const share = count === queue.waiting ? '' : `${queue.waiting} of them `;
   const evidence = [`a typical waiting statement began ${durationText(1000 * queue.wait_seconds)} ago`];
-  return [{ summary: `${waiters} for a lock, behind ${who}`, evidence, fix, culprit }];
+  return [{ summary: `${waiters} for a lock, ${share}behind ${who}`, evidence, fix, culprit }];
 }
 
 function blockerOf(queue: LockQueue): { readonly who: string; readonly fix: string; readonly culprit?: SessionFacts } {

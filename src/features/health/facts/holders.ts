@@ -3,6 +3,7 @@ import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
 import type { Query } from '../../feature.ts';
 import { jsonRows, selectRow } from '../../query.ts';
+import { Sightings } from './sightings.ts';
 import { firstRow, SESSION_FACTS, SESSIONS, TRANSACTIONS } from './workload.ts';
 
 const HORIZON = z.object({
@@ -54,8 +55,7 @@ const HOLDERS = `
     ${firstRow(`select * from snapshots where state = 'idle in transaction' order by state_seconds desc`)} as idle_snapshot,
     ${jsonRows(HORIZONS)} as horizons, ${firstRow(NOTIFY_QUEUE)} as notify_queue`;
 
-/** For each server, when each horizon was first seen. PostgreSQL keeps no time for a transaction ID. */
-const firstSeen = new WeakMap<object, ReadonlyMap<string, number>>();
+const sightings = new Sightings();
 
 function keyOf({ kind, name, xid }: Horizon): string {
   return `${kind} ${xid} ${name}`;
@@ -64,9 +64,7 @@ function keyOf({ kind, name, xid }: Horizon): string {
 /** `server` must be the same object for all readings of one server. */
 export async function holderFacts(query: Query, server: object): Promise<HolderFacts> {
   const facts = await selectRow<HolderFacts>(query, HOLDERS);
-  const [nowMs, earlier] = [performance.now(), firstSeen.get(server)];
-  const sinceMs = (horizon: Horizon): number => earlier?.get(keyOf(horizon)) ?? nowMs;
-  firstSeen.set(server, new Map(facts.horizons.map((each) => [keyOf(each), sinceMs(each)])));
-  const horizons = facts.horizons.map((each) => ({ ...each, unchanged_seconds: (nowMs - sinceMs(each)) / 1000 }));
+  const ageOf = sightings.note(server, facts.horizons.map(keyOf));
+  const horizons = facts.horizons.map((each) => ({ ...each, unchanged_seconds: ageOf(keyOf(each)) }));
   return { ...facts, horizons };
 }

@@ -10,9 +10,10 @@ import {
 } from '../../../postgres/health/checksum-failures.ts';
 import type { Query } from '../../feature.ts';
 import { lockChains } from '../../lock-chains.ts';
-import { selectRow } from '../../query.ts';
+import { jsonRows, selectRow } from '../../query.ts';
 import { fromDisk } from './from-disk.ts';
 import { seconds } from './postgres-facts.ts';
+import { Sightings } from './sightings.ts';
 
 const CONNECTION_FACTS = z.object({
   /** `max_connections` without the reserved ones. */
@@ -48,11 +49,13 @@ export type SessionFacts = Shape<typeof SESSION_FACTS>;
 
 const LOCK_QUEUE = z.object({
   waiting: z.number(),
-  /** How long the statement of the median waiter has run. */
+  /** How long the statement of a typical waiter has run. */
   wait_seconds: z.number(),
-  /** The session at the head of that waiter's queue. Null if it has just ended, or is a prepared transaction. */
+  /** The session at the head of the queue. Null if it has just ended, or is a prepared transaction. */
   blocker: SESSION_FACTS.nullable(),
   is_blocker_prepared: z.boolean(),
+  /** How long this process has seen a queue behind that session. Kornak 0.8 lacks it. */
+  seen_seconds: z.number().optional(),
 });
 export type LockQueue = Shape<typeof LOCK_QUEUE>;
 
@@ -96,10 +99,14 @@ const CHECKSUM_FAILURES = z.object({
 export const WORKLOAD_FACTS = z.object({
   /** The commits that wait for a standby, and the start of the oldest statement. Null unless that one is stuck. Kornak 0.3 lacks it. */
   blocked_commits: z.object({ count: z.number(), seconds: z.number(), since: z.string() }).nullish(),
+  /** The commits that wait, and for how long this process has seen the synchronous standbys confirm nothing. Kornak 0.8 lacks it. */
+  unconfirmed_commits: z.object({ count: z.number(), seconds: z.number() }).nullish(),
   connections: CONNECTION_FACTS,
   /** The CONNECTION LIMIT of a role or a database that is closest to being reached. */
   fullest_limit: CONNECTION_LIMIT.nullable(),
-  /** Null if no session has waited for a second. */
+  /** One for each blocker, the longest first. Kornak 0.8 lacks it. */
+  lock_queues: z.array(LOCK_QUEUE).optional(),
+  /** The first of them. */
   lock_queue: LOCK_QUEUE.nullable(),
   /** Null while it is less than half full. Kornak 0.6 lacks it. */
   lock_table: LOCK_TABLE.nullish(),
@@ -163,24 +170,47 @@ function blockedCommits(activity: string): string {
     from ${activity} where wait_event = 'SyncRep' having min(query_start) < now() - interval '10 seconds'`);
 }
 
-/** Applications wait for advisory locks on purpose, as when they elect a leader. */
+/** A client that cancels its commit after a short time leaves no old statement, so the position of the standbys is watched too. */
+const WAITING_COMMITS = `
+  select count(*), (
+    select concat(min(flush_lsn) filter (where sync_state = 'sync'), max(flush_lsn) filter (where sync_state = 'quorum'))
+    from pg_stat_get_wal_senders()) as confirmed
+  from activity where wait_event = 'SyncRep' having count(*) > 0`;
+
+/**
+ * A short wait counts for the locks that are held until a transaction ends, because clients with a timeout never wait long. An old
+ * transaction takes the others for a moment, as when it extends a table. Applications wait for advisory locks on purpose.
+ */
 const WAITERS = `
   select pid, query_start from activity
   where backend_type = 'client backend' and wait_event_type = 'Lock' and wait_event <> 'advisory'
-    and query_start < now() - interval '1 second'`;
+    and (wait_event in ('relation', 'transactionid', 'tuple', 'object') or query_start < now() - interval '1 second')`;
 
-/** One chain of blockers is followed, for a few steps. It starts at the median waiter, which is most likely in the longest queue. */
-const CHAIN = lockChains('select pid from median', {
+const LOCK_TARGET =
+  'locktype, database, relation, page, tuple, virtualxid, transactionid::text, classid, objid, objsubid';
+const FOLLOWED_LOCKS_MAX = 32;
+
+/** Those who wait for the same lock have the same blocker. The newest stands for them, because it will be the last to time out. */
+const AWAITED_LOCKS = `
+  select count(*) as waiting, (array_agg(pid order by query_start desc))[1] as pid,
+    percentile_disc(0.5) within group (order by query_start) as since
+  from waiters join pg_lock_status() using (pid) where not granted and exists (select from waiters)
+  group by ${LOCK_TARGET}, mode order by sum(now() - query_start) desc limit ${FOLLOWED_LOCKS_MAX}`;
+
+const CHAIN = lockChains('select awaited.pid', {
   next: `select pid from unnest(blocked_by) b (pid) left join activity a using (pid)
     order by a.wait_event_type is not distinct from 'Lock', a.xact_start nulls first limit 1`,
   rowsMax: 9,
 });
 
-const LOCK_QUEUE_SQL = `
-  select (select count(*) from waiters) as waiting, ${seconds('now() - query_start')} as wait_seconds,
-    ${firstRow(`${SESSIONS} where pid = (select pid from chain where depth > 0 order by depth desc limit 1)`)} as blocker,
-    exists (select from chain where pid = 0) as is_blocker_prepared
-  from median`;
+/** Each blocker has its own queue, so that the waiters for a busy row neither hide those behind an old transaction nor add to them. */
+const LOCK_QUEUES = `
+  with followed as materialized (
+    select waiting, since, (select nullif((array_agg(pid))[count(*)], awaited.pid) from (${CHAIN}) chain) as head
+    from (${AWAITED_LOCKS}) awaited)
+  select sum(waiting) as waiting, ${seconds('now() - (array_agg(since order by waiting desc))[1]')} as wait_seconds,
+    ${firstRow(`${SESSIONS} where pid = head`)} as blocker, head is not distinct from 0 as is_blocker_prepared
+  from followed group by head order by 1 desc, 2 desc`;
 
 /** Each process that can take locks adds its share to the table. The 1 is the autovacuum launcher. */
 const LOCK_LIMIT = `
@@ -192,7 +222,7 @@ const LOCK_LIMIT = `
 const LOCK_TABLE_SQL = `
   with locks as materialized (select * from pg_lock_status() where not fastpath and mode <> 'SIReadLock'),
   objects as (select count(distinct virtualtransaction) as holders from locks
-    group by locktype, database, relation, page, tuple, virtualxid, transactionid::text, classid, objid, objsubid),
+    group by ${LOCK_TARGET}),
   top as (select pid, count(*) as held, count(*) filter (where locktype = 'advisory') as advisory
     from locks group by pid order by held desc limit 1)
   select (select greatest(count(*), sum(holders)::bigint / 2) from objects) as used, size as limit,
@@ -232,12 +262,11 @@ const WORKLOAD = `
       xact_start, query_start, state_change, backend_xid, backend_xmin
     from pg_stat_activity where pid <> pg_backend_pid()),
   waiters as (${WAITERS}),
-  median as (select * from waiters order by query_start offset (select count(*) / 2 from waiters) limit 1),
-  chain as (select pid, row_number() over () - 1 as depth from (${CHAIN}) followed),
   transactions as (${TRANSACTIONS})
   select ${firstRow(CONNECTIONS)} as connections,
     ${firstRow(FULLEST_LIMIT)} as fullest_limit,
-    ${firstRow(LOCK_QUEUE_SQL)} as lock_queue,
+    ${jsonRows(LOCK_QUEUES)} as lock_queues,
+    ${firstRow(WAITING_COMMITS)} as commits,
     ${firstRow(LOCK_TABLE_SQL)} as lock_table,
     ${blockedCommits('activity')} as blocked_commits,
     ${firstRow('select * from transactions order by transaction_seconds desc')} as oldest_transaction,
@@ -251,14 +280,41 @@ const WORKLOAD = `
 
 const DAMAGED_DATABASES_MAX = 10;
 
-/** `onError` gets problems with the member's record of checksum failures. */
+const queueSightings = new Sightings();
+const commitSightings = new Sightings();
+
+interface Waits {
+  readonly lock_queues: readonly LockQueue[];
+  readonly commits: { readonly count: number; readonly confirmed: string } | null;
+}
+
+function blockerKey({ blocker }: LockQueue): string {
+  return String(blocker?.pid);
+}
+
+function timedWaits(
+  { lock_queues: found, commits }: Waits,
+  server: object,
+): Pick<WorkloadFacts, 'lock_queue' | 'lock_queues' | 'unconfirmed_commits'> {
+  const queueAge = queueSightings.note(server, found.map(blockerKey));
+  const positionAge = commitSightings.note(server, commits === null ? [] : [commits.confirmed]);
+  const queues = found.map((queue) => ({ ...queue, seen_seconds: queueAge(blockerKey(queue)) }));
+  return {
+    lock_queues: queues,
+    lock_queue: queues[0] ?? null,
+    unconfirmed_commits: commits && { count: commits.count, seconds: positionAge(commits.confirmed) },
+  };
+}
+
+/** `place` must be the same object for all readings of one server. `onError` gets problems with the member's record of checksum failures. */
 export async function workloadFacts(
   query: Query,
   place: RecordPlace,
   onError: (error: unknown) => void,
 ): Promise<WorkloadFacts> {
-  type Row = Omit<WorkloadFacts, 'checksum_failures'> & { readonly checksums: string };
-  const { checksums, ...facts } = await selectRow<Row>(query, WORKLOAD);
+  type Row = Omit<WorkloadFacts, 'checksum_failures' | 'lock_queue'> & Waits & { readonly checksums: string };
+  const { checksums, commits, ...facts } = await selectRow<Row>(query, WORKLOAD);
+  const waits = timedWaits({ ...facts, commits }, place);
   const damaged = await fromDisk(`checksums ${place.stateDir}`, () =>
     recordChecksumFailures(place, checksums, onError),
   );
@@ -272,7 +328,7 @@ export async function workloadFacts(
       count,
       seconds_ago: Math.max(0, Date.now() / 1000 - failed),
     }));
-  return confirmBlockedCommits(query, { ...facts, checksum_failures: failures });
+  return confirmBlockedCommits(query, { ...facts, ...waits, checksum_failures: failures });
 }
 
 async function confirmBlockedCommits(query: Query, facts: WorkloadFacts): Promise<WorkloadFacts> {

@@ -21,6 +21,7 @@ import { pointFileAt } from './databases-file.ts';
 import { Pause, type PauseOptions } from './pause.ts';
 import { machineMs, readPauseRecord } from './pause-record.ts';
 import { Preparation } from './preparation.ts';
+import { StalledPools } from './stalled-pools.ts';
 
 export interface PgbouncerSettings extends ConsoleLogin {
   readonly databasesFile: string | undefined;
@@ -33,7 +34,8 @@ const RETRY_MS = 100;
 /** Not zero, because it stays in effect until a reload if the router dies between two commands. */
 const SHORT_RETRY_S = 0.005;
 
-type Queue = ClientUsage & Pick<ProxyReport, 'waiting' | 'longestWaitSeconds' | 'waitTimeoutSeconds'>;
+type Queue = ClientUsage &
+  Pick<ProxyReport, 'waiting' | 'longestWaitSeconds' | 'stalledSeconds' | 'waitTimeoutSeconds'>;
 
 export class PgbouncerDriver implements ProxyDriver {
   readonly identity: ProxyIdentity;
@@ -41,6 +43,7 @@ export class PgbouncerDriver implements ProxyDriver {
   readonly #context: DriverContext;
   readonly #pauseOptions: PauseOptions;
   readonly #authFile = new AuthFileWatch();
+  readonly #stalls = new StalledPools();
   #admin: AdminConsole | undefined;
   #pause: Pause | undefined;
   /** The request that was last taken up. Undefined until the record of an earlier router has been read. */
@@ -145,7 +148,7 @@ export class PgbouncerDriver implements ProxyDriver {
   async #readQueue(admin: AdminConsole, isHolding: boolean): Promise<void> {
     const nowMs = this.#context.clock.bootMs();
     if (!isHolding && nowMs - this.#queueReadMs < LOAD_INTERVAL_MS) return;
-    this.#queue = isHolding ? {} : await readQueue(admin);
+    this.#queue = isHolding ? {} : await readQueue(admin, this.#stalls, nowMs);
     this.#queueReadMs = nowMs;
   }
 
@@ -259,14 +262,17 @@ async function readDatabases(admin: AdminConsole): Promise<ReadonlyMap<string, s
   );
 }
 
-async function readQueue(admin: AdminConsole): Promise<Queue> {
+async function readQueue(admin: AdminConsole, stalls: StalledPools, nowMs: number): Promise<Queue> {
   const pools = await admin.query('SHOW POOLS');
+  const queued = pools.filter((pool) => Number(pool['cl_waiting']) > 0);
+  const servers = queued.length === 0 ? [] : await admin.query('SHOW SERVERS');
   const [timeout, clientsMax] = await admin.settings('query_wait_timeout', 'max_client_conn');
   const clients = (await admin.query('SHOW LISTS')).find(({ list }) => list === 'used_clients')?.['items'];
   return {
     ...clientUsage(Number(clients), Number(clientsMax)),
     waitTimeoutSeconds: timeout === undefined ? undefined : Math.ceil(timeout),
     waiting: pools.reduce((sum, pool) => sum + Number(pool['cl_waiting']), 0),
+    stalledSeconds: stalls.note(queued, servers, nowMs),
     longestWaitSeconds: pools.reduce((longest, pool) => Math.max(longest, Number(pool['maxwait'])), 0),
   };
 }
