@@ -6,6 +6,7 @@ import { CONDITIONS } from '../health/catalog.ts';
 import type { FailingChannel } from '../health/facts/failing-channel.ts';
 import { membersFrom } from '../health/snapshot.ts';
 import { type Finding, type Subject, type Verdict, verdictOf } from '../health/verdict.ts';
+import { logFailure } from '../host/problem-of.ts';
 import { channelOf } from './channels/channel.ts';
 import { areAllChannelsFailing, Heartbeat } from './channels/heartbeat.ts';
 import type { Sender } from './channels/notification.ts';
@@ -42,6 +43,9 @@ export class Alerting {
   #pending: readonly Change[] = [];
   #round: Promise<void> | undefined;
   #isNew = true;
+  #isDelivering = false;
+  /** This member has delivered something, and has not yet told the others. */
+  #hasDelivered = false;
 
   constructor(context: FeatureContext<'alerts'>, file: LedgerFile) {
     this.context = context;
@@ -110,6 +114,7 @@ export class Alerting {
       seesPrimary: this.#observer.hasPrimary,
       findings: this.findings,
       ...this.#channelReport(),
+      sending: this.outboxes.flatMap(({ sending }) => sending),
       replicaLagBytes: this.context.settings().replicaLagBytes,
       ledger: this.ledger,
     };
@@ -142,9 +147,33 @@ export class Alerting {
     await Promise.all([saved, this.peers.exchange(this.#observation.unreachable, true)]);
   }
 
-  /** Sends what is due. */
-  flush(): void {
-    for (const outbox of this.outboxes) outbox.flush();
+  /** Fetches the news of another member, and starts to send what follows from it. */
+  async pull(name: string): Promise<void> {
+    await this.peers.pull(name);
+    if (this.outboxes.some(({ hasDue }) => hasDue)) void this.#deliver();
+  }
+
+  /** Sends what is due between two rounds. Deliveries are announced at once, because this member may fail before it is asked. */
+  async #deliver(): Promise<void> {
+    if (this.#isDelivering) return;
+    this.#isDelivering = true;
+    try {
+      do {
+        const hasNews = this.#hasDelivered;
+        this.#hasDelivered = false;
+        await this.peers.exchange(this.#observation.unreachable, hasNews);
+        this.#flush();
+      } while (this.#hasDelivered);
+    } catch (error) {
+      logFailure(this.context.log, 'alerts', error);
+    } finally {
+      this.#isDelivering = false;
+    }
+  }
+
+  /** Call it only just after an exchange, which shows whose turn it is and what the others have sent. */
+  #flush(): void {
+    for (const outbox of this.outboxes) outbox.flush(this.peers);
   }
 
   async #runRound(): Promise<void> {
@@ -162,7 +191,7 @@ export class Alerting {
       await this.peers.exchange(this.#observation.unreachable);
       if (clock.bootMs() - startMs > ROUND_MS_MAX) return;
       await this.#applyChanges(startMs);
-      this.flush();
+      this.#flush();
     }
     if (areAllChannelsFailing([this.#channelReport(), ...this.peers.reports])) this.heartbeat.stop();
     else if (this.#observer.hasPrimary) void this.heartbeat.beat();
@@ -255,7 +284,11 @@ export class Alerting {
       clock,
       log,
       ledger: () => this.ledger,
-      update: (ledger) => this.#store(ledger),
+      update: (ledger) => {
+        this.#store(ledger);
+        this.#hasDelivered = true;
+        void this.#deliver();
+      },
       sender: () => this.sender,
       findings: () => [...this.findings, ...this.peers.reports.flatMap(({ findings }) => findings)],
       delayMs: () => this.context.settings().delayMs,

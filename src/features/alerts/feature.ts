@@ -110,10 +110,7 @@ async function report(pull: string | undefined, isFresh: boolean, alerting: Aler
     alerting.collector.startup.expire();
     await Promise.all([alerting.firstRound(), alerting.collector.refresh(FRESH_MS)]);
   }
-  if (pull !== undefined) {
-    await alerting.peers.pull(pull);
-    alerting.flush();
-  }
+  if (pull !== undefined) await alerting.pull(pull);
   return ok(alerting.report());
 }
 

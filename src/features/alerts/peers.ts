@@ -18,6 +18,7 @@ export class Peers {
   readonly #merge: (other: Ledger) => void;
   readonly #reports = new Map<string, Report>();
   #exchangedMs = -Infinity;
+  #askedMs = -Infinity;
 
   constructor(context: PeerContext, ledger: () => Ledger, merge: (other: Ledger) => void) {
     this.#context = context;
@@ -34,6 +35,15 @@ export class Peers {
     return this.#context.clock.bootMs() - this.#exchangedMs;
   }
 
+  /** When the newest complete exchange began. One silent member makes it end long after the others have answered. */
+  get askedMs(): number {
+    return this.#askedMs;
+  }
+
+  get sending(): readonly string[] {
+    return this.reports.flatMap(({ sending = [] }) => sending);
+  }
+
   /** Members take turns in the order of their names. A machine without an agent comes last, because no member knows of it. */
   positionFor(channelId: string): number {
     const { name, member } = this.#context;
@@ -43,9 +53,11 @@ export class Peers {
 
   /** Fetches every report, except from `skipped`. With `hasNews`, each member also fetches this one's. */
   async exchange(skipped: readonly string[], hasNews = false): Promise<void> {
+    const startMs = this.#context.clock.bootMs();
     const asked = this.#others().filter(({ name }) => !skipped.includes(name));
     for (const name of this.#reports.keys()) if (!asked.some((each) => each.name === name)) this.#reports.delete(name);
     await Promise.all(asked.map((member) => this.#fetch(member, hasNews ? { pull: this.#context.name } : {})));
+    this.#askedMs = Math.max(this.#askedMs, startMs);
     this.#exchangedMs = this.#context.clock.bootMs();
   }
 

@@ -23,6 +23,8 @@ export const REPORT = z.object({
   channels: listOf(z.string()),
   /** Kornak 0.5 lacks it. */
   failingChannels: listOf(FAILING_CHANNEL).optional(),
+  /** The notifications that it is sending right now. Kornak 0.8 lacks it. */
+  sending: listOf(z.string()).optional(),
   replicaLagBytes: z.number(),
   ledger: LEDGER,
 });

@@ -40,7 +40,7 @@ async function messagesOf(story: Story, { isWebhook = false, failsFrom = Infinit
       return from <= world.second ? [incident({ ...fields, ...times })] : [];
     });
     world.ledger = mergeLedgers(world.ledger, ledger({ incidents }));
-    for (const outbox of outboxes) outbox.flush();
+    for (const outbox of outboxes) outbox.flush({ askedMs: Infinity, sending: [] });
     await new Promise(setImmediate);
   }
   expect(outboxes.map((outbox) => outbox.status())).toMatchObject(outboxes.map(() => ({ queued: 0, dropped: 0 })));

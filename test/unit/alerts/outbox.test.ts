@@ -51,7 +51,7 @@ function setUp(incidents: readonly Incident[], position = 0) {
   );
   const run = async (seconds: number): Promise<void> => {
     for (let second = 0; second < seconds; second += 1) {
-      outbox.flush();
+      outbox.flush({ askedMs: Infinity, sending: [] });
       await new Promise(setImmediate);
       world.nowMs += 1000;
     }

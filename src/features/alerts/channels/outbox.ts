@@ -19,6 +19,7 @@ export interface OutboxParts {
   readonly clock: Clock;
   readonly log: Log;
   readonly ledger: () => Ledger;
+  /** Records a delivery. */
   readonly update: (ledger: Ledger) => void;
   readonly sender: () => Sender;
   /** What the members see now. */
@@ -27,6 +28,14 @@ export interface OutboxParts {
   readonly delayMs: () => number;
   /** The number of reachable members that get the chance to send on this channel before this one. */
   readonly position: (channelId: string) => number;
+}
+
+/** What is known of the other members. */
+interface OtherSenders {
+  /** When they were asked. */
+  readonly askedMs: number;
+  /** The `sending` of their outboxes. */
+  readonly sending: readonly string[];
 }
 
 type Item = QueuedNotification | Reminder;
@@ -48,10 +57,14 @@ interface Failures {
 }
 
 interface Entry {
+  /** The same on every member. */
+  readonly id: string;
   readonly queuedMs: number;
   failures: number;
   retryAtMs: number;
   isSending: boolean;
+  /** Since when its next attempt has waited for that of another member. */
+  yieldedMs?: number | undefined;
 }
 
 /** Each member waits this much longer than the one before it, and sends only what is still queued by then. */
@@ -59,6 +72,8 @@ const TURN_MS = 2_000;
 /** The same for a message that is in no hurry. Members may have learned of its alerts seconds apart. */
 const SLOW_TURN_MS = 10_000;
 const TURNS_MAX = 3;
+/** The longest wait for another member's attempt. That member may be the only one that cannot reach the receiver. */
+const YIELD_MS = 10_000;
 const RETRY_FIRST_MS = 1_000;
 const RETRY_MAX_MS = 30_000;
 const SENDING_MAX = 4;
@@ -103,9 +118,18 @@ export class Outbox {
     return { id: this.channel.id, name: this.channel.name, since, error };
   }
 
+  get sending(): readonly string[] {
+    return [...this.#entries.values()].filter(({ isSending }) => isSending).map(({ id }) => id);
+  }
+
   /** Starts the attempts that are due, without waiting for them. */
-  flush(): void {
-    for (const { message, entries } of this.#due()) if (this.#hasRoomFor(message)) void this.#send(message, entries);
+  flush({ askedMs, sending }: OtherSenders): void {
+    const isFirst = this.#parts.position(this.channel.id) === 0;
+    for (const { message, entries, dueMs } of this.#due()) {
+      // An answer from before the end of a member's turn does not show that it has failed to send.
+      if (!isFirst && dueMs > askedMs) continue;
+      if (this.#hasRoomFor(message) && !this.#yields(entries, sending)) void this.#send(message, entries);
+    }
   }
 
   async test(notification: Notification): Promise<TestResult> {
@@ -119,6 +143,13 @@ export class Outbox {
   status(): ChannelStatus {
     const { name, type, target } = this.channel;
     return { name, type, target, ...this.#history, queued: this.#queue().length, dropped: this.#dropped };
+  }
+
+  #yields(entries: readonly Entry[], sentByOthers: readonly string[]): boolean {
+    if (!entries.every(({ id }) => sentByOthers.includes(id))) return false;
+    const nowMs = this.#parts.clock.bootMs();
+    for (const entry of entries) entry.yieldedMs ??= nowMs;
+    return entries.every(({ yieldedMs = nowMs }) => nowMs - yieldedMs < YIELD_MS);
   }
 
   /** A backlog on a slow receiver must not hold up the most urgent alert. */
@@ -162,8 +193,8 @@ export class Outbox {
   }
 
   #entryOf(item: Item): Entry {
-    const queuedMs = this.#parts.clock.bootMs();
-    const entry = this.#entries.get(keyOf(item)) ?? { queuedMs, failures: 0, retryAtMs: 0, isSending: false };
+    const [id, queuedMs] = [`${this.channel.id}/${keyOf(item)}`, this.#parts.clock.bootMs()];
+    const entry = this.#entries.get(keyOf(item)) ?? { id, queuedMs, failures: 0, retryAtMs: 0, isSending: false };
     this.#entries.set(keyOf(item), entry);
     return entry;
   }
@@ -218,6 +249,7 @@ export class Outbox {
     for (const entry of entries) {
       entry.retryAtMs = clock.bootMs() + Math.min(RETRY_FIRST_MS * 2 ** entry.failures, RETRY_MAX_MS);
       entry.failures += 1;
+      entry.yieldedMs = undefined;
     }
   }
 
