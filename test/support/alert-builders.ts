@@ -87,3 +87,40 @@ export function probe(name: string, answer: Answer = {}): MemberSnapshot {
     : { role: 'replica', replication_state: isStreaming && 'streaming' };
   return { name, status: memberStatusFrom({ state: 'running', ...document }), isLeader: isPrimary, ...more };
 }
+
+/** The feature context of member a, on a simulated clock. */
+export function alertContext(
+  alerts: object,
+  elapsedMs: () => number,
+  view = healthyView(),
+  events: readonly object[] = [],
+) {
+  const settings = alertSettings(alerts);
+  return {
+    name: 'a',
+    scope: 'main',
+    clock: {
+      bootMs: elapsedMs,
+      wallAt: () => new Date(NOW_MS + elapsedMs()).toISOString(),
+      after: () => () => undefined,
+    },
+    log: { log: () => undefined },
+    settings: () => settings,
+    sources: () => ({ local: {}, shared: {} }),
+    isConfigured: () => true,
+    onChange: () => undefined,
+    onStop: () => undefined,
+    cluster: () => ({ view, isCurrent: true, journals: () => [events] }),
+    keysOf: () => ({ get: () => undefined, list: () => [] }),
+    operations: { list: () => [] },
+    callApi({ url }: { url: string }) {
+      const isPrimary = new URL(url).hostname === 'a';
+      const status = isPrimary ? { role: 'primary' } : { role: 'replica', replication_state: 'streaming' };
+      return Promise.resolve({
+        kind: 'answered',
+        status: isPrimary ? 200 : 503,
+        body: JSON.stringify({ state: 'running', ...status }),
+      });
+    },
+  };
+}

@@ -221,6 +221,7 @@ export class Alerting {
       members,
       cluster: this.context.scope,
       failingChannels: this.#failingChannels(),
+      runningAgents: [this.context.name, ...this.peers.reports.map(({ member }) => member)],
       lastView: this.context.cluster().view,
       nowMs: this.wallMs,
       limits: this.context.settings(),

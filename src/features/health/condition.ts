@@ -57,6 +57,8 @@ export interface Fix {
 export interface Symptom extends Fix {
   readonly summary: string;
   readonly evidence?: readonly string[];
+  /** Replaces the condition's `hint` in an alert, for as long as this symptom lasts. */
+  readonly hint?: string | undefined;
   /** One of the condition's `ids`. */
   readonly id?: string;
   /** The member that a symptom of the whole cluster was seen on. */

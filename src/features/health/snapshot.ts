@@ -59,6 +59,8 @@ export interface Snapshot {
   readonly skipped?: readonly Skipped[] | undefined;
   /** Only the alerts observe continuously. */
   readonly history?: History | undefined;
+  /** The members whose agents answered the last exchange of alerts. */
+  readonly runningAgents?: readonly string[];
 }
 
 export interface History {

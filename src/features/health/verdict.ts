@@ -15,6 +15,7 @@ export interface Subject {
 /** A problem that exists right now. It becomes an alert if it lasts. */
 export interface Finding extends Subject {
   readonly summary: string;
+  readonly hint?: string | undefined;
   readonly event?: string | undefined;
   readonly seenOnlyBy?: string | undefined;
   readonly causes?: readonly string[] | undefined;
@@ -58,7 +59,8 @@ export function verdictOf(snapshot: Snapshot, names: readonly ConditionName[] = 
       if (summary === undefined) return [];
       const lists = symptoms.map(causesOf);
       const causes = lists.every(({ length }) => length > 0) ? [...new Set(lists.flat())] : undefined;
-      return [{ alert, member, summary, event: symptoms[0]?.event, seenOnlyBy: symptoms[0]?.seenOnlyBy, causes }];
+      const { hint, event, seenOnlyBy } = symptoms[0] ?? {};
+      return [{ alert, member, summary, hint, event, seenOnlyBy, causes }];
     }),
     details: all.filter(({ symptom }) => replacementOf(symptom) === undefined),
     covers: (subject) => isRemoved(subject.member, snapshot) || results.some((each) => keyOf(each) === keyOf(subject)),

@@ -5,40 +5,9 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Alerting } from '../../../src/features/alerts/alerting.ts';
 import { LedgerFile } from '../../../src/features/alerts/ledger/ledger-file.ts';
-import { alertSettings, healthyView, incident, ledger, NOW_MS } from '../../support/alert-builders.ts';
+import { alertContext, healthyView, incident, ledger, NOW_MS } from '../../support/alert-builders.ts';
 import { member } from '../../support/core-builders.ts';
 import { startHttpReceiver } from '../../support/receivers.ts';
-
-function contextWith(alerts: object, elapsedMs: () => number, view = healthyView(), events: readonly object[] = []) {
-  const settings = alertSettings(alerts);
-  return {
-    name: 'a',
-    scope: 'main',
-    clock: {
-      bootMs: elapsedMs,
-      wallAt: () => new Date(NOW_MS + elapsedMs()).toISOString(),
-      after: () => () => undefined,
-    },
-    log: { log: () => undefined },
-    settings: () => settings,
-    sources: () => ({ local: {}, shared: {} }),
-    isConfigured: () => true,
-    onChange: () => undefined,
-    onStop: () => undefined,
-    cluster: () => ({ view, isCurrent: true, journals: () => [events] }),
-    keysOf: () => ({ get: () => undefined, list: () => [] }),
-    operations: { list: () => [] },
-    callApi({ url }: { url: string }) {
-      const isPrimary = new URL(url).hostname === 'a';
-      const status = isPrimary ? { role: 'primary' } : { role: 'replica', replication_state: 'streaming' };
-      return Promise.resolve({
-        kind: 'answered',
-        status: isPrimary ? 200 : 503,
-        body: JSON.stringify({ state: 'running', ...status }),
-      });
-    },
-  };
-}
 
 test(
   'a refusing channel is reported on the other one, and the heartbeat stops while both refuse',
@@ -49,7 +18,7 @@ test(
     http.respond = (response, { path }) => response.writeHead(refusing.has(path) ? 404 : 200).end();
     const channels = ['revoked', 'hook'].map((name) => ({ name, webhook: { url: `${http.url}/${name}` } }));
     let elapsedMs = 0;
-    const context = contextWith(
+    const context = alertContext(
       { channels, heartbeat_url: `${http.url}/beat`, heartbeat_interval: 1 },
       () => elapsedMs,
     );
@@ -95,7 +64,7 @@ test('replicas that start slowly after the installation fire no alert for a quar
   let elapsedMs = 0;
   const members = [member('a', { role: 'primary' }), ...['b', 'c'].map((name) => member(name, { state: 'starting' }))];
   const installed = { kind: 'cluster.bootstrapped', member: 'a', wallAt: new Date(NOW_MS).toISOString() };
-  const context = contextWith({}, () => elapsedMs, healthyView({ members }), [installed]);
+  const context = alertContext({}, () => elapsedMs, healthyView({ members }), [installed]);
   const callApi = (call: { url: string }) =>
     new URL(call.url).hostname === 'a'
       ? context.callApi(call)

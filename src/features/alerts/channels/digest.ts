@@ -50,7 +50,7 @@ export function digestNotification(
     ...(earlier.length === 0 ? [] : [plainSummary(`Still open: ${earlier.join(', ')}`, STILL_OPEN_LENGTH_MAX)]),
   ];
   return {
-    ...notificationOf({ incident: lead, status: isActive(lead) ? 'firing' : 'resolved' }, sender),
+    ...notificationOf({ incident: lead, status: isActive(lead) ? 'firing' : 'resolved' }, sender, findings),
     conversation: { id: (incidents[0] ?? lead).id, subject: subjectEnd(lead, all, incidents), lines },
   };
 }

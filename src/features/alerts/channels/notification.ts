@@ -5,7 +5,7 @@ import type { Severity } from '../../health/condition.ts';
 import { type Finding, keyOf } from '../../health/verdict.ts';
 import type { QueuedNotification } from '../ledger/queue.ts';
 import type { Reminder } from '../ledger/reminders.ts';
-import { plainSummary } from '../ledger/transitions.ts';
+import { isActive, plainSummary } from '../ledger/transitions.ts';
 
 /** These keep a reminder within Telegram's 4096 characters. */
 const REMINDER_LINES_MAX = 10;
@@ -41,8 +41,12 @@ export interface Sender {
 }
 
 /** A member that may be cut off does not state as a fact that there is no primary. */
-export function headingOf({ alert, seenOnlyBy }: Finding): Pick<Notification, 'title' | 'severity' | 'hint'> {
-  if (alert !== 'no_primary' || seenOnlyBy === undefined) return CONDITIONS[alert];
+export function headingOf({
+  alert,
+  seenOnlyBy,
+  hint = CONDITIONS[alert].hint,
+}: Finding): Pick<Notification, 'title' | 'severity' | 'hint'> {
+  if (alert !== 'no_primary' || seenOnlyBy === undefined) return { ...CONDITIONS[alert], hint };
   return {
     title: `no primary reachable from ${seenOnlyBy}`,
     severity: CONDITIONS[alert].severity,
@@ -50,9 +54,17 @@ export function headingOf({ alert, seenOnlyBy }: Finding): Pick<Notification, 't
   };
 }
 
-export function notificationOf({ incident, status }: QueuedNotification, sender: Sender): Notification {
-  const { id, alert, member, summary, startedMs, resolvedMs = startedMs } = incident;
-  const { title, severity, hint } = headingOf(incident);
+/** A hint in the current `findings` is used with its summary, because the advice may have changed since the alert fired. */
+export function notificationOf(
+  { incident, status }: QueuedNotification,
+  sender: Sender,
+  findings: readonly Finding[] = [],
+): Notification {
+  const { id, alert, member, startedMs, resolvedMs = startedMs } = incident;
+  const current = findings.find(
+    (each) => isActive(incident) && keyOf(each) === keyOf(incident) && each.hint !== undefined,
+  );
+  const { title, severity, hint } = headingOf(current ?? incident);
   return {
     version: 1,
     id,
@@ -62,7 +74,7 @@ export function notificationOf({ incident, status }: QueuedNotification, sender:
     severity,
     cluster: sender.scope,
     member: member === '' ? null : member,
-    summary,
+    summary: current === undefined ? incident.summary : plainSummary(current.summary),
     hint,
     runbook: runbookReference(sender.runbookUrl, alert),
     started_at: new Date(startedMs).toISOString(),
@@ -79,7 +91,11 @@ export function reminderNotification(
 ): Notification {
   const alerts = incidents.map((incident) => {
     const { summary } = findings.find((each) => keyOf(each) === keyOf(incident)) ?? incident;
-    return notificationOf({ incident: { ...incident, summary: plainSummary(summary) }, status: 'firing' }, sender);
+    return notificationOf(
+      { incident: { ...incident, summary: plainSummary(summary) }, status: 'firing' },
+      sender,
+      findings,
+    );
   });
   return {
     ...notificationOf({ incident: incidents[0], status: 'firing' }, sender),

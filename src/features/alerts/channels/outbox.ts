@@ -227,7 +227,7 @@ export class Outbox {
     const { sender, findings } = this.#parts;
     if (message.status === 'reminder') return reminderNotification(message, findings(), sender());
     if (message.status === 'digest') return digestNotification(message, findings(), sender());
-    return notificationOf(message, sender());
+    return notificationOf(message, sender(), findings());
   }
 
   async #send(message: Message, entries: readonly Entry[]): Promise<void> {

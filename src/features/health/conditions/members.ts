@@ -14,7 +14,16 @@ import {
   type Symptoms,
 } from '../condition.ts';
 import { agentUnit, ctl, logsCommand, sentence, slowFix, startUnit } from '../fixes.ts';
-import { frozenLeader, isSilent, isUp, leaderOf, memberIn, type MemberSnapshot, type Snapshot } from '../snapshot.ts';
+import {
+  frozenLeader,
+  isPaused,
+  isSilent,
+  isUp,
+  leaderOf,
+  memberIn,
+  type MemberSnapshot,
+  type Snapshot,
+} from '../snapshot.ts';
 import { isBeingCreated, type MemberState, topologyOf } from '../topology.ts';
 import { whyUnfit } from '../../../core/model/fitness.ts';
 import { lacksSpace } from '../../../core/model/healing.ts';
@@ -47,7 +56,7 @@ export const MEMBER_CONDITIONS = {
     severity: 'warning',
     about: 'member',
     ids: ['member-missing', 'member-unreachable', 'postgres-down'],
-    hint: 'start the member, or run "kornakctl alerts forget MEMBER" if it was removed on purpose',
+    hint: 'start its agent if that is not running, or run "kornakctl alerts forget MEMBER" if it was removed on purpose',
     detect: membersDown,
   },
   member_starting: {
@@ -98,8 +107,23 @@ function membersDown(snapshot: Snapshot): readonly Assessment[] {
     ...silent.flatMap((member) => assessed(member.name, [silentAgent(member, snapshot)])),
     ...members
       .filter(({ name }) => !silent.some((each) => each.name === name))
-      .flatMap((member) => assessed(member.name, serverDown(member, snapshot))),
+      .flatMap((member) =>
+        assessed(
+          member.name,
+          serverDown(member, snapshot)?.map((it) => ({ ...it, hint: downHint(member, snapshot) })),
+        ),
+      ),
   ];
+}
+
+/** The state is "stopped" during crash recovery and a rewind, and also after the agent has exited. Only the agent's answer shows which. */
+function downHint({ name, state, cause }: MemberState, snapshot: Snapshot): string | undefined {
+  if (snapshot.runningAgents?.includes(name) !== true || state === 'stopping') return undefined;
+  if (isUp(state) || state.endsWith('failed') || lacksSpace(cause))
+    return 'run "kornakctl doctor" for the cause and the fix';
+  if (isPaused(snapshot) && state === 'stopped')
+    return 'its agent does not start PostgreSQL in maintenance mode; run "kornakctl resume" when your work is done';
+  return 'its agent is running, so do not start PostgreSQL by hand; run "kornakctl list" to see the progress of its recovery, or what it waits for';
 }
 
 function expired(name: string, snapshot: Snapshot): Symptom {
