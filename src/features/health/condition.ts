@@ -71,6 +71,8 @@ export interface Symptom extends Fix {
   readonly causes?: readonly string[];
   /** Identifies an event. Each event fires once, even if the alert of the previous one is still active. */
   readonly event?: string;
+  /** When the event happened, which may be long before it is noticed. */
+  readonly eventMs?: number;
   /** The observer, if it reaches no other member and may itself be cut off. */
   readonly seenOnlyBy?: string;
 }

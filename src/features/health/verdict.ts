@@ -17,6 +17,7 @@ export interface Finding extends Subject {
   readonly summary: string;
   readonly hint?: string | undefined;
   readonly event?: string | undefined;
+  readonly eventMs?: number | undefined;
   readonly seenOnlyBy?: string | undefined;
   readonly causes?: readonly string[] | undefined;
 }
@@ -59,8 +60,8 @@ export function verdictOf(snapshot: Snapshot, names: readonly ConditionName[] = 
       if (summary === undefined) return [];
       const lists = symptoms.map(causesOf);
       const causes = lists.every(({ length }) => length > 0) ? [...new Set(lists.flat())] : undefined;
-      const { hint, event, seenOnlyBy } = symptoms[0] ?? {};
-      return [{ alert, member, summary, hint, event, seenOnlyBy, causes }];
+      const { hint, event, eventMs, seenOnlyBy } = symptoms[0] ?? {};
+      return [{ alert, member, summary, hint, event, eventMs, seenOnlyBy, causes }];
     }),
     details: all.filter(({ symptom }) => replacementOf(symptom) === undefined),
     covers: (subject) => isRemoved(subject.member, snapshot) || results.some((each) => keyOf(each) === keyOf(subject)),

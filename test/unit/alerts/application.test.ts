@@ -4,12 +4,13 @@ import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import { ROUTING_ERRORS } from '../../../src/errors/features/routing.ts';
 import type { Problem } from '../../../src/errors/problem.ts';
 import { withEarlierWorkload } from '../../../src/features/alerts/collector.ts';
+import { pendingChanges, withChange } from '../../../src/features/alerts/ledger/transitions.ts';
 import { emptyStatus } from '../../../src/features/backup/report.ts';
 import type { MemberFacts } from '../../../src/features/health/facts/member-facts.ts';
 import type { SessionFacts, WorkloadFacts } from '../../../src/features/health/facts/workload.ts';
 import { keyOf } from '../../../src/features/health/verdict.ts';
 import type { ProxyStatus } from '../../../src/features/routing/status.ts';
-import { healthyView, NOW_MS, type Parts, verdictFor } from '../../support/alert-builders.ts';
+import { healthyView, ledger, NOW_MS, type Parts, verdictFor } from '../../support/alert-builders.ts';
 import { at, configKey, member, patroniMember, syncOf } from '../../support/core-builders.ts';
 import { CALM } from '../../support/health-cases.ts';
 
@@ -196,4 +197,12 @@ test.each<[string, Partial<ProxyStatus>, string[]]>([
 ])('a proxy that %s', (_, more, expected) => {
   const proxy: ProxyStatus = { kind: 'haproxy', router: 'a', address: '/s', state: 'ok', ...more };
   expect(alertsOf({ view: healthyView(), routing: { primary: 'a', proxies: [proxy] } })).toEqual(expected);
+});
+
+test('the alert of a crash starts at the crash, and not at the reading that finds it', () => {
+  const crashes = [{ at_ms: NOW_MS - 25_000, process: 'postmaster', pid: 7, signal: 9 }];
+  const changes = pendingChanges(ledger(), verdictFor(server({ crashes })), [], 0);
+  expect(changes.flatMap((change) => withChange(ledger(), change, 'main', NOW_MS).incidents)).toMatchObject([
+    { alert: 'postgres_crashed', startedMs: NOW_MS - 25_000 },
+  ]);
 });

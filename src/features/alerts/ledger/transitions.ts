@@ -89,13 +89,13 @@ export function isContradicted({ kind, subject }: Change, peers: readonly Opinio
   return peers.some(({ findings }) => findings.some((each) => keyOf(each) === keyOf(subject)));
 }
 
-/** `wallMs` is when the problem began or ended. */
+/** `wallMs` is when the problem was first seen, or seen to have ended. */
 export function withChange(ledger: Ledger, change: Change, scope: string, wallMs: number): Ledger {
   if (change.kind === 'resolve') {
     const resolved = { ...change.subject, resolvedMs: Math.max(wallMs, change.subject.startedMs) };
     return { ...ledger, incidents: ledger.incidents.map((each) => (each.id === resolved.id ? resolved : each)) };
   }
-  const { alert, member, event, summary, seenOnlyBy } = change.subject;
+  const { alert, member, event, eventMs = wallMs, summary, seenOnlyBy } = change.subject;
   const sequence = (latestIncidents(ledger.incidents).get(keyOf(change.subject))?.sequence ?? 0) + 1;
   const incident: Incident = {
     id: shortHash([scope, ledger.systemId, alert, member, event ?? sequence]),
@@ -105,7 +105,7 @@ export function withChange(ledger: Ledger, change: Change, scope: string, wallMs
     event,
     summary: plainSummary(summary),
     seenOnlyBy,
-    startedMs: wallMs,
+    startedMs: Math.min(eventMs, wallMs),
     stages: {},
   };
   return { ...ledger, incidents: closeSuperseded([...ledger.incidents, incident]) };

@@ -30,6 +30,7 @@ export const CRASH_CONDITIONS = {
             summary: `PostgreSQL on ${member} crashed${count}: ${listText(recent.map(crashText))}`,
             evidence: recent.map(datedText),
             event: `crash/${member}/${last.at_ms}/${last.pid}`,
+            eventMs: last.at_ms,
             ...(recent.some((crash) => crash.is_out_of_memory) && { fix: FREE_MEMORY }),
             commands: [logsCommand(cluster, member)],
           },

@@ -54,7 +54,7 @@ function failover(view: ClusterView, { events, windowMs }: History, nowMs: numbe
   const reason = unfit === undefined ? '' : `, after the event "${unfit.text}"`;
   const summary = `${newLeader} took over from ${previous} at ${new Date(atMs).toISOString()}${reason}`;
   const event = `${view.initialize.value ?? ''}/${ended}`;
-  return [{ summary, event }];
+  return [{ summary, event, eventMs: atMs }];
 }
 
 /** The replaced leader. Undefined after a switchover or a bootstrap, and if the same member became primary again. */
@@ -72,5 +72,5 @@ function restored(view: ClusterView, { events, windowMs }: History, nowMs: numbe
   if (view.restore?.value?.restored === undefined) return [];
   const last = events().findLast(({ kind }) => kind === 'restore.finished');
   if (last === undefined || !(Math.abs(nowMs - last.wallMs) < windowMs)) return [];
-  return [{ summary: last.text, event: `restore/${last.wallAt}` }];
+  return [{ summary: last.text, event: `restore/${last.wallAt}`, eventMs: last.wallMs }];
 }
