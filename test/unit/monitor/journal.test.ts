@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { journalNote } from '../../../src/features/monitor/cli/show-logs.ts';
 import { readServiceJournal, type RunTool, type ToolOutput } from '../../../src/features/monitor/logs/journal.ts';
 import type { LogWindow } from '../../../src/features/monitor/logs/logs.ts';
 
@@ -23,8 +24,8 @@ function host({
 }
 
 it.each<[string, Host, string]>([
-  ['the account can read no journal', { entries: DENIED, systemJournal: DENIED }, 'insufficient permissions'],
-  ['the account can read only its own journal', { systemJournal: DENIED }, 'insufficient permissions'],
+  ['the account can read no journal', { entries: DENIED, systemJournal: DENIED }, 'as root'],
+  ['the account can read only its own journal', { systemJournal: DENIED }, 'as root'],
   ['journalctl fails', { entries: TIMED_OUT }, 'no answer'],
 ])('returns a note if %s', async (_, given, text) => {
   expect((await readServiceJournal('*etcd*', ALL, host(given)))?.note).toContain(text);
@@ -37,6 +38,19 @@ it.each<[string, Host]>([
   ['the unit has logged nothing in that time', { entries: EMPTY }],
 ])('says nothing if %s', async (_, given) => {
   expect(await readServiceJournal('*etcd*', ALL, host(given))).toBeUndefined();
+});
+
+it.each([
+  [DENIED, [expect.stringContaining(`journalctl -u '*etcd*' -u '*haproxy*'`)]],
+  [TIMED_OUT, []],
+])('sums up only missing access in one line for all members: %o', async (entries, lines) => {
+  const found = await readServiceJournal('*etcd*', ALL, host({ entries }));
+  const notes = (['etcd', 'haproxy'] as const).map((source) => ({
+    source,
+    text: '',
+    is_journal_denied: found?.isJournalDenied,
+  }));
+  expect(journalNote([{ notes }, { notes }, { notes }])).toEqual(lines);
 });
 
 it('keeps its position if journalctl fails while the log is followed', async () => {

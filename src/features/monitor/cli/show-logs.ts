@@ -7,7 +7,7 @@ import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { findMembers, memberNamed, requireMembers } from '../../../client/members/find.ts';
 import { MONITOR_API } from '../api.ts';
-import { DEFAULT_LINES, LINES_MAX } from '../choices.ts';
+import { DEFAULT_LINES, LINES_MAX, LOG_SOURCES } from '../choices.ts';
 import { errorText } from '../../query.ts';
 import { plain, plainJson } from '../text.ts';
 import { inTimeOrder, type LogEntry, type MemberLogs } from '../logs/logs.ts';
@@ -95,6 +95,7 @@ class LogReader {
         'The period has too many entries, so some older ones are missing; shorten it with --until',
       );
     this.#print(since !== undefined && asked === undefined ? entries : entries.slice(-lines));
+    for (const line of journalNote(logs)) this.#session.terminal.talk(line);
   }
 
   poll(): void {
@@ -127,7 +128,9 @@ class LogReader {
       this.#cursors.set(member.name, logs.cursor);
       this.#warn(
         member,
-        logs.notes.map(({ source, text }) => `${source} log of ${member.name}: ${text}`),
+        logs.notes
+          .filter((note) => note.is_journal_denied !== true)
+          .map(({ source, text }) => `${source} log of ${member.name}: ${text}`),
       );
       return logs;
     } catch (error) {
@@ -147,6 +150,15 @@ class LogReader {
     for (const entry of entries)
       this.#session.terminal.out(this.#options.json === true ? plainJson(entry) : logLine(entry, width));
   }
+}
+
+/** One line for all members. Setup keeps the agent out of the journal on purpose, so this is no failure. */
+export function journalNote(logs: readonly Pick<MemberLogs, 'notes'>[]): readonly string[] {
+  const denied = logs.flatMap(({ notes }) => notes).filter((note) => note.is_journal_denied === true);
+  const sources = LOG_SOURCES.filter((source) => denied.some((note) => note.source === source));
+  if (sources.length === 0) return [];
+  const units = sources.map((source) => `-u '*${source}*'`).join(' ');
+  return [`Note: to see the log of ${sources.join(' and ')}, run this as root on each host: journalctl ${units}`];
 }
 
 /** Further lines are indented, so that a message cannot imitate another entry. */

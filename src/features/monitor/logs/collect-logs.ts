@@ -43,7 +43,9 @@ export async function collectLogs(
   return {
     entries,
     is_truncated: entries.length < all.length || parts.some(({ isTruncated }) => isTruncated),
-    notes: parts.flatMap(({ source, note }) => (note === undefined ? [] : [{ source, text: note }])),
+    notes: parts.flatMap(({ source, note, isJournalDenied }) =>
+      note === undefined ? [] : [{ source, text: note, is_journal_denied: isJournalDenied }],
+    ),
     cursor: Buffer.from(JSON.stringify(cursor)).toString('base64url'),
   };
 }

@@ -9,6 +9,7 @@ const TIMEOUT_MS = 3_000;
 const OUTPUT_BYTES_MAX = 16 * 1024 * 1024;
 /** journalctl fails with this if no unit in the journals that it can read matches a pattern. */
 const NO_MATCH = 'Failed to add filter for units';
+const DENIED = 'insufficient permissions';
 
 export interface ToolOutput {
   readonly stdout: string;
@@ -33,7 +34,10 @@ export async function readServiceJournal(
   if (logs === undefined && !(await mayHaveService(pattern, run))) return undefined;
   const reason = failure ?? (logs === undefined ? await whyNoSystemJournal(run) : undefined);
   if (reason === undefined) return logs;
-  return { records: [], positions: {}, isTruncated: false, ...logs, note: `journalctl failed: ${reason}` };
+  const found = { records: [], positions: {}, isTruncated: false, ...logs };
+  if (!reason.includes(DENIED)) return { ...found, note: `journalctl failed: ${reason}` };
+  const note = `the agent may not read the journal; as root on that host, run: journalctl -u '${pattern}'`;
+  return { ...found, note, isJournalDenied: true };
 }
 
 /** Counts services that are running or have failed. */

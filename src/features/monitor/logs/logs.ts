@@ -21,7 +21,14 @@ export const MEMBER_LOGS = z.object({
   /** Older entries of the requested period were left out. */
   is_truncated: z.boolean(),
   /** Logs that exist but could not be read in full. */
-  notes: z.array(z.object({ source: z.enum(LOG_SOURCES), text: z.string() })),
+  notes: z.array(
+    z.object({
+      source: z.enum(LOG_SOURCES),
+      text: z.string(),
+      /** The agent's account may not read the journal, as on a host that setup made. */
+      is_journal_denied: z.boolean().optional(),
+    }),
+  ),
   /** Pass it as `after` to get only newer entries. */
   cursor: z.string(),
 });
@@ -53,6 +60,7 @@ export interface SourceLogs {
   readonly positions: Cursor['positions'];
   readonly isTruncated: boolean;
   readonly note?: string;
+  readonly isJournalDenied?: true;
 }
 
 export function isInWindow({ atMs }: LogRecord, { sinceMs = -Infinity, untilMs = Infinity }: LogWindow): boolean {
