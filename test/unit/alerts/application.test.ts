@@ -40,6 +40,13 @@ function queue(waiting: number, seconds: number, blocker: SessionFacts): Partial
   return { lock_queue: { waiting, wait_seconds: seconds, blocker, is_blocker_prepared: false } };
 }
 
+function queues(...all: readonly [waiting: number, blocker: SessionFacts, seen?: number][]): Partial<WorkloadFacts> {
+  const short = { wait_seconds: 0.2, is_blocker_prepared: false };
+  return {
+    lock_queues: all.map(([waiting, blocker, seen = 60]) => ({ ...short, waiting, blocker, seen_seconds: seen })),
+  };
+}
+
 function withB(data: Partial<MemberData>, more: Partial<ClusterView> = {}, make = member): Parts {
   const b = make('b', { replicationState: 'streaming', timeline: 1, xlogLocation: at(1e9), ...data });
   const status = { optime: at(1e9), slots: {}, retainSlots: [] };
@@ -60,6 +67,13 @@ describe('a server', () => {
     ['one statement behind a report', queue(1, 900, session(1000)), []],
     ['waiters with a timeout behind an old transaction', queue(5, 2, session(30)), ['lock_queue']],
     ['queries behind a replayed lock', queue(5, 40, session(null, 'startup')), ['lock_queue']],
+    ['a busy row beside one statement behind a report', queues([50, session(0.1)], [1, session(900)]), []],
+    ['a busy row beside a stuck queue', queues([50, session(0.1)], [5, session(30)]), ['lock_queue']],
+    ['short queues behind two old transactions', queues([3, session(40)], [2, session(30)]), ['lock_queue']],
+    ['a new queue behind replay', queues([5, session(null, 'startup'), 5]), []],
+    ['a lasting one of short waits', queues([5, session(null, 'startup'), 30]), ['lock_queue']],
+    ['commits that are being confirmed', { unconfirmed_commits: { count: 40, seconds: 0 } }, []],
+    ['cancelled commits and a stuck standby', { unconfirmed_commits: { count: 1, seconds: 10 } }, ['commits_blocked']],
     ['transactions at the limits', { oldest_transaction: session(3600), longest_idle_transaction: session(600) }, []],
     ['a long transaction', { oldest_transaction: session(3601) }, ['long_transaction']],
     ['an idle one', { longest_idle_transaction: session(601) }, ['idle_transaction']],
@@ -193,6 +207,7 @@ test.each<[string, Partial<ProxyStatus>, string[]]>([
   ],
   ['has lost its router', { state: 'offline', waiting: 9, longestWaitSeconds: 60 }, ['proxy_offline']],
   ['has a queue that moves', { kind: 'pgbouncer', waiting: 200, longestWaitSeconds: 1 }, []],
+  ['drops the clients of a stuck queue', { kind: 'pgbouncer', waiting: 3, stalledSeconds: 5 }, ['pool_queue']],
   ['has a slow queue', { kind: 'pgbouncer', waiting: 1, longestWaitSeconds: 5 }, ['pool_queue']],
 ])('a proxy that %s', (_, more, expected) => {
   const proxy: ProxyStatus = { kind: 'haproxy', router: 'a', address: '/s', state: 'ok', ...more };
