@@ -92,7 +92,7 @@ export function probe(name: string, answer: Answer = {}): MemberSnapshot {
 export function alertContext(
   alerts: object,
   elapsedMs: () => number,
-  view = healthyView(),
+  keys = healthyView(),
   events: readonly object[] = [],
 ) {
   const settings = alertSettings(alerts);
@@ -110,7 +110,7 @@ export function alertContext(
     isConfigured: () => true,
     onChange: () => undefined,
     onStop: () => undefined,
-    cluster: () => ({ view, isCurrent: true, journals: () => [events] }),
+    cluster: () => ({ view: keys, isCurrent: true, journals: () => [events] }),
     keysOf: () => ({ get: () => undefined, list: () => [] }),
     operations: { list: () => [] },
     callApi({ url }: { url: string }) {

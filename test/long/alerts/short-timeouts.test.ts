@@ -93,7 +93,7 @@ describeVersions([13, 15, 19], 'PostgreSQL %i', (version) => {
     await primary.server.createSlot('b', 5_000);
     await standby.done({ kind: 'clone', from: primary.asTarget('b'), settings });
     await standby.done({ kind: 'startStandby', follow: primary.asTarget('b'), settings });
-    await primary.sql(`alter system set synchronous_standby_names = '*'`, 'select pg_reload_conf()');
+    await primary.sql(`alter system set synchronous_standby_names = 'ANY 1 (*)'`, 'select pg_reload_conf()');
   });
   afterAll(() => bench.close());
 
@@ -101,12 +101,21 @@ describeVersions([13, 15, 19], 'PostgreSQL %i', (version) => {
     repeat(12, { port }, 'update stock set n = n + 1; select pg_sleep(0.01)');
     await hold(port, 'table orders');
     repeat(1, { port }, 'begin; lock orders; rollback');
-    await expectAlerts(async () => {
-      const { alerts, oldest_transaction: oldest } = await read(primary);
-      return { alerts: (oldest?.transaction_seconds ?? 0) > 4 ? alerts : 'too early' };
-    }).toBe('');
+    await until('the report is old, and the row is busy', async () => {
+      const { alerts, lock_queues: queues, oldest_transaction: oldest } = await read(primary);
+      expect.soft(alerts).toBe('');
+      return (oldest?.transaction_seconds ?? 0) > 6 && (queues?.[0]?.waiting ?? 0) >= 5;
+    });
+    expect((await read(primary)).lock_queue).toMatchObject({ waiting: 1, blocker: { application: 'report' } });
     repeat(6, { port, statement_timeout: 500 }, 'table orders');
     await expectAlerts(() => read(primary)).toMatch(/^lock_queue: [5-7] sessions .*application report\)$/);
+  });
+
+  it('counts the waiters for more rows than it follows', async () => {
+    await primary.sql('create table items as select generate_series(1, 35) as id');
+    await hold(port, 'delete from items');
+    for (let id = 1; id <= 35; id += 1) repeat(2, { port }, `delete from items where id = ${id}`);
+    await expectAlerts(() => read(primary)).toMatch(/^lock_queue: 70 sessions/);
   });
 
   it('counts the short waits behind replay', async () => {
@@ -162,6 +171,16 @@ describe.skipIf(NEEDS_PROXIES[0])('a pool', () => {
     const { port, report } = await startPool(waitTimeout);
     await Promise.all([hold(port, 'select'), hold(port, 'select')]);
     repeat(5, { port, ...config }, 'select');
+    await expectAlerts(report).toMatch(/^pool_queue: /);
+  });
+
+  it('that was left paused has one too', async () => {
+    const { port, report } = await startPool(1);
+    const [first, admin] = [newClient({ port }), newClient({ port, database: 'pgbouncer' })];
+    await Promise.all([first.connect(), admin.connect()]);
+    await admin.query('PAUSE');
+    await Promise.all([first.end(), admin.end()]);
+    repeat(5, { port }, 'select');
     await expectAlerts(report).toMatch(/^pool_queue: /);
   });
 

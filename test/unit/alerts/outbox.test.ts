@@ -100,6 +100,15 @@ test('a hanging receiver gets few requests at once, and "no primary" is not held
   expect(outbox.status()).toMatchObject({ queued: 16, dropped: 5 });
 });
 
+test(`only "no primary" does not wait for another member's attempt`, () => {
+  const { world, outbox } = setUp([
+    incident({ stages: QUEUED }),
+    incident({ id: 'i2', alert: 'etcd_quota', stages: QUEUED }),
+  ]);
+  outbox.flush({ askedMs: 0, sending: ['c/i1/firing', 'c/i2/firing'] });
+  expect(world.attempts).toEqual(['0 i1 firing']);
+});
+
 describe('reminders', () => {
   const open = (id: string, more: Partial<Incident> = {}): Incident =>
     incident({ id, alert: 'member_down', member: id, startedMs: 0, stages: { c: STAGE.firingSent }, ...more });

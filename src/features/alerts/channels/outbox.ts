@@ -128,7 +128,7 @@ export class Outbox {
     for (const { message, entries, dueMs } of this.#due()) {
       // An answer from before the end of a member's turn does not show that it has failed to send.
       if (!isFirst && dueMs > askedMs) continue;
-      if (this.#hasRoomFor(message) && !this.#yields(entries, sending)) void this.#send(message, entries);
+      if (this.#hasRoomFor(message) && !this.#yields(message, entries, sending)) void this.#send(message, entries);
     }
   }
 
@@ -145,7 +145,9 @@ export class Outbox {
     return { name, type, target, ...this.#history, queued: this.#queue().length, dropped: this.#dropped };
   }
 
-  #yields(entries: readonly Entry[], sentByOthers: readonly string[]): boolean {
+  /** Whether to wait for another member's attempt. "No primary" is too urgent for that. */
+  #yields(message: Message, entries: readonly Entry[], sentByOthers: readonly string[]): boolean {
+    if (newsOf(message).some(({ incident }) => incident.alert === 'no_primary' && isActive(incident))) return false;
     if (!entries.every(({ id }) => sentByOthers.includes(id))) return false;
     const nowMs = this.#parts.clock.bootMs();
     for (const entry of entries) entry.yieldedMs ??= nowMs;

@@ -106,7 +106,7 @@ export const WORKLOAD_FACTS = z.object({
   fullest_limit: CONNECTION_LIMIT.nullable(),
   /** One for each blocker, the longest first. Kornak 0.8 lacks it. */
   lock_queues: z.array(LOCK_QUEUE).optional(),
-  /** The first of them. */
+  /** The first of those with waits of a second or more, with the waiters of them all. Kornak 0.8 reads only this. */
   lock_queue: LOCK_QUEUE.nullable(),
   /** Null while it is less than half full. Kornak 0.6 lacks it. */
   lock_table: LOCK_TABLE.nullish(),
@@ -172,9 +172,10 @@ function blockedCommits(activity: string): string {
 
 /** A client that cancels its commit after a short time leaves no old statement, so the position of the standbys is watched too. */
 const WAITING_COMMITS = `
-  select count(*), (
-    select concat(min(flush_lsn) filter (where sync_state = 'sync'), max(flush_lsn) filter (where sync_state = 'quorum'))
-    from pg_stat_get_wal_senders()) as confirmed
+  select count(*), concat((
+    select case current_setting('synchronous_commit') when 'remote_apply' then replay_lsn else flush_lsn end
+    from pg_stat_get_wal_senders() where sync_state in ('sync', 'quorum') order by 1 desc nulls last
+    offset greatest(substring(current_setting('synchronous_standby_names'), '^[^"(0-9]*([0-9]+) *[(]')::int, 1) - 1 limit 1)) as confirmed
   from activity where wait_event = 'SyncRep' having count(*) > 0`;
 
 /**
@@ -192,7 +193,7 @@ const FOLLOWED_LOCKS_MAX = 32;
 
 /** Those who wait for the same lock have the same blocker. The newest stands for them, because it will be the last to time out. */
 const AWAITED_LOCKS = `
-  select count(*) as waiting, (array_agg(pid order by query_start desc))[1] as pid,
+  select count(*) as waiting, sum(count(*)) over () as total, (array_agg(pid order by query_start desc))[1] as pid,
     percentile_disc(0.5) within group (order by query_start) as since
   from waiters join pg_lock_status() using (pid) where not granted and exists (select from waiters)
   group by ${LOCK_TARGET}, mode order by sum(now() - query_start) desc limit ${FOLLOWED_LOCKS_MAX}`;
@@ -203,12 +204,16 @@ const CHAIN = lockChains('select awaited.pid', {
   rowsMax: 9,
 });
 
-/** Each blocker has its own queue, so that the waiters for a busy row neither hide those behind an old transaction nor add to them. */
+/**
+ * Each blocker has its own queue, so that the waiters for a busy row neither hide those behind an old transaction nor add to them.
+ * A sole blocker also gets the waiters for the locks that were not followed.
+ */
 const LOCK_QUEUES = `
   with followed as materialized (
-    select waiting, since, (select nullif((array_agg(pid))[count(*)], awaited.pid) from (${CHAIN}) chain) as head
+    select waiting, total, since, (select nullif((array_agg(pid))[count(*)], awaited.pid) from (${CHAIN}) chain) as head
     from (${AWAITED_LOCKS}) awaited)
-  select sum(waiting) as waiting, ${seconds('now() - (array_agg(since order by waiting desc))[1]')} as wait_seconds,
+  select case when count(*) over () = 1 then max(total) else sum(waiting) end as waiting,
+    ${seconds('now() - (array_agg(since order by waiting desc))[1]')} as wait_seconds,
     ${firstRow(`${SESSIONS} where pid = head`)} as blocker, head is not distinct from 0 as is_blocker_prepared
   from followed group by head order by 1 desc, 2 desc`;
 
@@ -298,10 +303,12 @@ function timedWaits(
 ): Pick<WorkloadFacts, 'lock_queue' | 'lock_queues' | 'unconfirmed_commits'> {
   const queueAge = queueSightings.note(server, found.map(blockerKey));
   const positionAge = commitSightings.note(server, commits === null ? [] : [commits.confirmed]);
-  const queues = found.map((queue) => ({ ...queue, seen_seconds: queueAge(blockerKey(queue)) }));
+  const queues = found.map((queue) => ({ ...queue, seen_seconds: Math.round(queueAge(blockerKey(queue))) }));
+  const slow = queues.filter(({ wait_seconds: waited }) => waited >= 1);
   return {
     lock_queues: queues,
-    lock_queue: queues[0] ?? null,
+    lock_queue:
+      slow[0] === undefined ? null : { ...slow[0], waiting: slow.reduce((sum, { waiting }) => sum + waiting, 0) },
     unconfirmed_commits: commits && { count: commits.count, seconds: positionAge(commits.confirmed) },
   };
 }

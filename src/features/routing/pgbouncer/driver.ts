@@ -148,6 +148,7 @@ export class PgbouncerDriver implements ProxyDriver {
   async #readQueue(admin: AdminConsole, isHolding: boolean): Promise<void> {
     const nowMs = this.#context.clock.bootMs();
     if (!isHolding && nowMs - this.#queueReadMs < LOAD_INTERVAL_MS) return;
+    if (isHolding) this.#stalls.reset();
     this.#queue = isHolding ? {} : await readQueue(admin, this.#stalls, nowMs);
     this.#queueReadMs = nowMs;
   }
@@ -264,15 +265,13 @@ async function readDatabases(admin: AdminConsole): Promise<ReadonlyMap<string, s
 
 async function readQueue(admin: AdminConsole, stalls: StalledPools, nowMs: number): Promise<Queue> {
   const pools = await admin.query('SHOW POOLS');
-  const queued = pools.filter((pool) => Number(pool['cl_waiting']) > 0);
-  const servers = queued.length === 0 ? [] : await admin.query('SHOW SERVERS');
   const [timeout, clientsMax] = await admin.settings('query_wait_timeout', 'max_client_conn');
   const clients = (await admin.query('SHOW LISTS')).find(({ list }) => list === 'used_clients')?.['items'];
   return {
     ...clientUsage(Number(clients), Number(clientsMax)),
     waitTimeoutSeconds: timeout === undefined ? undefined : Math.ceil(timeout),
     waiting: pools.reduce((sum, pool) => sum + Number(pool['cl_waiting']), 0),
-    stalledSeconds: stalls.note(queued, servers, nowMs),
+    stalledSeconds: await stalls.read(admin, pools, nowMs),
     longestWaitSeconds: pools.reduce((longest, pool) => Math.max(longest, Number(pool['maxwait'])), 0),
   };
 }

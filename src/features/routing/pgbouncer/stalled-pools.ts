@@ -1,16 +1,33 @@
 // Finds pools whose queue does not move. PgBouncer's maxwait misses them if each waiting client is dropped after a short time.
 import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { AdminConsole } from './console.ts';
 
 export class StalledPools {
-  /** When each pool was first seen with its present occupants. */
+  /** When each state of a pool was first seen. */
   #sinceMs: ReadonlyMap<string, number> = new Map();
 
-  /** Takes the rows of SHOW POOLS in which clients wait, and those of SHOW SERVERS. Returns the longest stall in seconds, if any. */
-  note(queued: readonly JsonRecord[], servers: readonly JsonRecord[], nowMs: number): number | undefined {
-    const states = queued.map((pool) => occupantsOf(pool, servers)).filter((state) => state !== '');
+  reset(): void {
+    this.#sinceMs = new Map();
+  }
+
+  /**
+   * Takes the rows of SHOW POOLS, and returns the longest stall in seconds, if any. A pool stalls if its database completes no
+   * transaction. Other users may still work there, so it also stalls if nothing happens on its own connections.
+   */
+  async read(admin: AdminConsole, pools: readonly JsonRecord[], nowMs: number): Promise<number | undefined> {
+    const queued = pools.filter((pool) => Number(pool['cl_waiting']) > 0);
+    const [servers, stats] =
+      queued.length === 0 ? [[], []] : [await admin.query('SHOW SERVERS'), await admin.query('SHOW STATS')];
+    const states = queued
+      .flatMap((pool) => [progressOf(pool, stats), occupantsOf(pool, servers)])
+      .filter((state) => state !== '');
     this.#sinceMs = new Map(states.map((state) => [state, this.#sinceMs.get(state) ?? nowMs]));
     return Math.round((nowMs - Math.min(nowMs, ...this.#sinceMs.values())) / 1000) || undefined;
   }
+}
+
+function progressOf({ database, user }: JsonRecord, stats: readonly JsonRecord[]): string {
+  return JSON.stringify([database, user, stats.find((row) => row['database'] === database)?.['total_xact_count']]);
 }
 
 /** The time of the last request distinguishes a client that has kept its server from one that has got it again. */
