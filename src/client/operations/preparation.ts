@@ -2,6 +2,7 @@
 // That only shortens the clients' wait, so a step that fails or runs out of time ends with a warning.
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
+import { isDamaged } from '../../core/model/fitness.ts';
 import { durationText } from '../../core/model/units.ts';
 import { PREPARATION_CAPABILITY } from '../../core/operations/leader-change.ts';
 import { CACHE_ERRORS } from '../../errors/features/cache.ts';
@@ -11,6 +12,7 @@ import { Refusal } from '../../system/refusal.ts';
 import type { Client, ClusterReading, Observer } from '../client.ts';
 import { callFeature } from '../feature-client.ts';
 import { followsLeader, isRunningPrimary } from '../members/roles.ts';
+import { promotableStandbys } from '../members/roles.ts';
 import { operatorOrigin } from '../operator-identity.ts';
 import { tryRead } from '../read-cluster.ts';
 import { type Preparation, PREPARATION_API, type PreparationStep, STEP_MS, UNPREPARED } from './preparation-api.ts';
@@ -76,9 +78,17 @@ function cancellationOf({ operations }: ClusterReading, parent: string | undefin
 function changeSince(before: ClusterView, view: ClusterView): string | undefined {
   if (view.leader?.name !== before.leader?.name) return `${before.leader?.name} lost the leader lock`;
   if (view.config.value?.paused === true && before.config.value?.paused !== true) return 'the cluster was paused';
-  const follows = (name: string): boolean => view.members.some((it) => it.name === name && followsLeader(it.data));
-  const lost = before.members.find(({ name, data }) => followsLeader(data) && !follows(name));
-  return lost && `${lost.name} stopped replicating`;
+  // An unfit leader should hand over in any case.
+  if (leaderMember(view)?.data.kornak?.unfit !== undefined) return undefined;
+  const ready = readyStandbys(view);
+  const lost = readyStandbys(before).find((name) => !ready.includes(name));
+  return lost && `${lost} stopped being a healthy standby`;
+}
+
+function readyStandbys(view: ClusterView): readonly string[] {
+  return promotableStandbys(view)
+    .filter(({ data }) => followsLeader(data) && !isDamaged(data))
+    .map(({ name }) => name);
 }
 
 class PreparationRun {

@@ -42,8 +42,13 @@ export class Checkpoints {
       durations_ms: this.#rounds.map(({ tookMs }) => Math.round(tookMs)).join(),
       longest_stall_ms: Math.round(Math.max(...this.#rounds.map(({ stallMs }) => stallMs))),
     });
+    // In maintenance mode, an operator may rely on a server that nothing writes to.
+    const isPaused = this.#context.cluster().view?.config.value?.paused !== false;
     // Under heavier writes, the pages that become dirty meanwhile would cost more than this saves.
-    if (hasConverged(this.#rounds)) await fillSegment(this.#member, signal);
+    if (hasConverged(this.#rounds) && !isPaused)
+      await fillSegment(this.#member, signal).catch((error: unknown) =>
+        this.#context.log.log('WARNING', `cannot fill the WAL segment before a planned stop: ${errorText(error)}`),
+      );
     return longPauseText(this.#rounds);
   }
 

@@ -44,12 +44,18 @@ export const ADOPT_EXECUTORS: Executors<AdoptAction> = {
   resumeCluster: (runner, { changesStore }) => resumeCluster(runner, changesStore),
   restartInPlace: (runner, { isPrimary }) => {
     const role = isPrimary ? [] : ['--role', 'replica'];
-    return runner.call(RESTART_IN_PLACE, [runner.context.spec.name, runner.host.name, ...role], UNITS.agent);
+    const { spec, prepares = true } = runner.context;
+    return runner.call(RESTART_IN_PLACE, { args: [spec.name, runner.host.name, ...role], prepares }, UNITS.agent);
   },
   waitSlots: (runner, { candidate }) => waitSlots(runner, candidate),
   switchAndReturn: async (runner, { candidate }) => {
     if (candidate !== undefined) await checkAllLogged(runner);
-    await runner.call(SWITCH_AND_RETURN, { ...targetOf(runner), name: runner.host.name, candidate }, UNITS.agent);
+    const { prepares = true } = runner.context;
+    await runner.call(
+      SWITCH_AND_RETURN,
+      { ...targetOf(runner), name: runner.host.name, candidate, prepares },
+      UNITS.agent,
+    );
   },
   waitArchive,
   retireOld: (runner, { old }) => runner.call(RETIRE_OLD, { ...targetOf(runner), old }),

@@ -6,6 +6,7 @@ import { DYNAMIC_FILE, writeSharedConfig } from '../../postgres/conf/shared-conf
 import type { Deadline } from '../../system/deadline.ts';
 import { exists, removeFile, replaceFile } from '../../system/write-file.ts';
 import { STOP_MS } from '../apply/cluster-actions.ts';
+import { unprepared } from '../apply/step-runner.ts';
 import { keep, unregister } from '../apply/stock-cluster.ts';
 import { kornakctl } from '../observe/live-cluster.ts';
 import { column } from '../observe/node-access.ts';
@@ -101,7 +102,10 @@ export const RESTART_IN_PLACE = defineCall({
   name: 'restart PostgreSQL',
   changes: true,
   limitMs: STOP_MS,
-  run: (args: readonly string[], { deadline }) => runCommand(kornakctl('restart', ...args, '--force'), deadline),
+  run({ args, prepares }: { readonly args: readonly string[]; readonly prepares: boolean }, { deadline }) {
+    const command = kornakctl('restart', ...args, '--force');
+    return runCommand(prepares ? command : unprepared(command), deadline);
+  },
 });
 
 /** The old units have ended with their main processes, so none is stopped. */

@@ -69,6 +69,12 @@ export const AWAIT_ARCHIVING = defineCall({
   },
 });
 
+interface SwitchAndReturn extends Target {
+  readonly name: string;
+  readonly candidate: string | undefined;
+  readonly prepares: boolean;
+}
+
 /**
  * One call does both switchovers, so that an interrupted run does not leave the clients with a read-only server. This
  * node keeps the original slots meanwhile, so the way back waits for no copy.
@@ -78,13 +84,13 @@ export const SWITCH_AND_RETURN = defineCall({
   user: 'postgres',
   changes: true,
   limitMs: 2 * STOP_MS,
-  async run(request: Target & { readonly name: string; readonly candidate: string | undefined }, context) {
+  async run(request: SwitchAndReturn, context) {
     const { name, candidate } = request;
     const failureOf = (command: string): Promise<string | undefined> =>
       runCommand(command, context.deadline).then(() => undefined, reasonOf);
     const away = candidate && kornakctl('switchover', '--leader', name, '--candidate', candidate, '--force');
     const back = kornakctl('switchover', '--candidate', name, '--force');
-    let why = away && (await failureOf(away));
+    let why = away && (await failureOf(request.prepares ? away : unprepared(away)));
     let attempts = 0;
     const limit = atMost(context.deadline, RETURN.waitMs);
     while (!(await holds(request, 'NOT pg_is_in_recovery()'))) {

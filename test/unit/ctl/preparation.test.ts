@@ -7,6 +7,7 @@ import { aSession, BATMAN, failure, member, readingOf, STREAMS } from './a-sessi
 import { runCtl } from './run-ctl.ts';
 
 const CAN = ',"kornak":{"protocol":1,"version":"0.9.0","can":["prepare"]}';
+const DAMAGE = ',"concerns":[{"kind":"damage","detail":"a page"}]}';
 const KEYS = {
   ...BATMAN,
   'members/postgresql0': member(35430, 'primary', CAN),
@@ -86,6 +87,10 @@ test.each([
 test.each([
   ['a failover', SWITCHED],
   ['maintenance mode', { ...KEYS, config: '{"pause":true}' }],
+  [
+    'damage on the successor',
+    { ...KEYS, 'members/postgresql1': member(35431, 'replica', STREAMS + CAN.replace('}', DAMAGE)) },
+  ],
   ['a lost replica', { ...KEYS, 'members/postgresql1': member(35431, 'replica', CAN) }],
 ])('%s during the preparation ends the command without a request', async (_, keys) => {
   const step = (clusters: { batman: object }) => {
@@ -95,6 +100,28 @@ test.each([
   const { code, posts, talkLines } = await run('kornakctl switchover', { step });
   expect([code, posts]).toEqual([1, ['9 warming']]);
   expect(talkLines.join()).toContain(CACHE_ERRORS.overtaken.code);
+});
+
+const NOFAILOVER = ',"tags":{"nofailover":true}';
+
+test.each([
+  ['a reporting replica reconnects', { 'members/postgresql2': member(35432, 'replica', NOFAILOVER) }],
+  [
+    'the leader becomes unfit, and loses a replica',
+    {
+      'members/postgresql0': member(35430, 'primary', CAN.replace('}', ',"unfit":"stalled"}')),
+      'members/postgresql1': member(35431, 'replica', CAN),
+    },
+  ],
+])('the switchover is still requested if %s', async (_, change) => {
+  const keys = { ...KEYS, 'members/postgresql2': member(35432, 'replica', STREAMS + NOFAILOVER) };
+  const states = ['running'];
+  const step = (clusters: { batman: object }) => {
+    clusters.batman = { ...keys, ...change };
+    return answer({ state: states.pop() ?? 'done' });
+  };
+  const { posts } = await run('kornakctl switchover --candidate postgresql1', { keys, step });
+  expect(posts.at(-1)).toBe('8 switchover');
 });
 
 test.each([{ state: 'interrupted' }, { state: 'running', cancelled_by: 'root' }])(

@@ -55,9 +55,17 @@ async function restartAll(
   session: Session,
 ): Promise<number> {
   let hasFailed = false;
-  for (const member of plan.members) {
-    if (options.prepares === true && plan.schedule === undefined && member.name === view.leader?.name)
-      await prepareStop({ cluster: options.cluster, view }, session, preparationIn(session.terminal));
+  for (const [index, member] of plan.members.entries()) {
+    if (options.prepares === true && plan.schedule === undefined && member.name === view.leader?.name) {
+      // The replicas that this command has just restarted may not stream yet, which is no reason to stop it.
+      const restarted = plan.members.slice(0, index).map(({ name }) => name);
+      const members = view.members.filter(({ name }) => !restarted.includes(name));
+      await prepareStop(
+        { cluster: options.cluster, view: { ...view, members } },
+        session,
+        preparationIn(session.terminal),
+      );
+    }
     hasFailed = !(await restartOne(member, plan, view, session)) || hasFailed;
   }
   return hasFailed ? refusedExit(session) : 0;
