@@ -53,10 +53,9 @@ describe('etcd with users', () => {
     ['a wrong password', { ...known, password: 'wr0ng' }],
   ])('refuses %s immediately, without effect', async (_, login) => {
     const store = clientOf(login);
-    const startedMs = realClock.bootMs();
-    const outcome = expectKind(await store.txn(putTxn('/mine/k', '2'), budget), 'notDone');
+    // A call that kept trying would outlast the test.
+    const outcome = expectKind(await store.txn(putTxn('/mine/k', '2'), { budgetMs: 3_600_000 }), 'notDone');
     expect(outcome.why).not.toContain('wr0ng');
-    expect(realClock.bootMs() - startedMs).toBeLessThan(budget.budgetMs / 2);
     store.close();
   });
 

@@ -16,7 +16,7 @@ async function etcdHarness(): Promise<StoreHarness> {
   };
   return {
     client,
-    latenessMsMax: 250,
+    hasVirtualTime: false,
     bootMs: () => realClock.bootMs(),
     answer: (call) => call,
     until: eventually,

@@ -53,7 +53,7 @@ async function virtualHarness(): Promise<StoreHarness> {
     if (!(await store.advance(PATIENCE_MS, condition))) throw new Error(`not within ${PATIENCE_MS} ms: ${what}`);
   };
   return {
-    latenessMsMax: 1,
+    hasVirtualTime: true,
     client: () => store.client(),
     bootMs: () => store.process.machine.bootMs(),
     async answer(call) {

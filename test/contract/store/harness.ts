@@ -18,8 +18,8 @@ export interface StoreHarness {
   shutDown(): Promise<void>;
   /** Ends a freeze or shutdown, keeping all data. Resolves when the server answers again. */
   heal(): Promise<void>;
-  /** How much later than its budget a call may be answered: 0 on virtual time. */
-  readonly latenessMsMax: number;
+  /** Durations are checked only on virtual time. test/process/store/timeouts.test.ts does that for the real client. */
+  readonly hasVirtualTime: boolean;
   dispose(): Promise<void>;
 }
 

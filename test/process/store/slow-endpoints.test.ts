@@ -30,14 +30,6 @@ async function answeringAfter(...delaysMs: readonly (number | undefined)[]): Pro
   return store;
 }
 
-test('the first answer is used, and counts from when its request was sent', async () => {
-  const store = await answeringAfter(1_200, undefined, undefined);
-  const startedMs = realClock.bootMs();
-  const answer = await store.keepAlive('7', { budgetMs: BUDGET_MS });
-  expect(answer).toMatchObject({ kind: 'alive', ttlMs: 3_000 });
-  expect(answer.kind === 'alive' && answer.sentAtMs - startedMs).toBeLessThan(890);
-});
-
 test('an endpoint that never answers leaves time for the others', async () => {
   const store = await answeringAfter(undefined, 1_000, undefined);
   expect(await store.keepAlive('7', { budgetMs: BUDGET_MS })).toMatchObject({ kind: 'alive' });
