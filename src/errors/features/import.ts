@@ -179,4 +179,9 @@ export const IMPORT_ERRORS = {
     message: 'the source has just added or dropped partitions: {tables}',
     hint: 'run the command again, which takes them into account',
   }),
+  outdatedRelease: defineError({
+    code: 'KN0393',
+    message: "this cluster's PostgreSQL does not know the source's internal option {option}, so no row was copied",
+    hint: 'install the latest minor release of PostgreSQL on every member, for example with "kornakctl setup update", and import again',
+  }),
 };

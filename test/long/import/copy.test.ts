@@ -78,6 +78,17 @@ test('dump restore --owner makes a hosted dump usable', async () => {
   expect(await server.sql(LEFTOVERS)).toBe('0');
 });
 
+test.skipIf(binDirOf(16) === undefined)("a later minor release's column option asks for an update", async () => {
+  const [hosted, server] = await Promise.all([startHosted(16, 'create table items (id int)'), LoneServer.start(16)]);
+  await prepareShop(server);
+  await hosted.asProvider(
+    `update pg_attribute set attoptions = '{pg_later=1}' where attrelid = 'items'::regclass and attnum = 1`,
+  );
+  await expect(startImport(targetOn(server), requestFor(hosted))).rejects.toMatchObject(
+    refusedWith(ERRORS.outdatedRelease, 'pg_later'),
+  );
+});
+
 test.skipIf(binDirOf(16) === undefined)('the plan refuses what cannot work', async () => {
   const [hosted, server] = await Promise.all([startHosted(16), LoneServer.start(15)]);
   const plan = (more: Partial<ImportRequest>) => planImport(targetOn(server), requestFor(hosted, more));

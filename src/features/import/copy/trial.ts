@@ -20,12 +20,16 @@ type Failures = Map<string, string>;
 const REFRESH_MS = 5_000;
 /** Missing objects, rights and features. A syntax error is not among them, because a statement may be built from rows. */
 const FAILS_WITH_ANY_ROWS = /^(42(?!601)|3F|0A|58)/;
+/** A minor release can add such options, as 15.20 did with pg_attver. An earlier pg_dump copies them, even from an older major version. */
+const INTERNAL_OPTION = /^unrecognized parameter "(pg_\w+)"/;
 
 /** Returns warnings. Throws Refusal with all objects that fail. The caller must replace the database afterwards. */
 export async function trySchema(copy: Copy): Promise<readonly string[]> {
   copy.progress({ phase: 'trying the schema without rows' });
   await asSuperuser(copy, (query) => query(`ALTER ROLE ${copy.loader.name} SET synchronous_commit = off`));
   const uncreated = await tryObjects(copy);
+  const [option] = uncreated.flatMap(({ reason }) => INTERNAL_OPTION.exec(reason)?.[1] ?? []);
+  if (option !== undefined) throw new Refusal(IMPORT_ERRORS.outdatedRelease({ option }));
   const views = await tryViews(copy);
   // If nothing else has failed, the unpopulated view that it reads is unpopulated at the source too.
   const isSure = ({ code = '' }: SqlFailure): boolean =>
