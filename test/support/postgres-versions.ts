@@ -1,9 +1,18 @@
 import { existsSync } from 'node:fs';
 import { describe } from 'vitest';
+import { NEXT_POSTGRES } from '../../lab/debian/postgresql.ts';
+
+const preferred = new Map<number, string>();
+
+/** Makes this test file use Debian's build of that version. Only one as recent as Debian's 15 can dump its databases. */
+export function useNextPostgres(): void {
+  preferred.set(NEXT_POSTGRES.major, NEXT_POSTGRES.prefix);
+}
 
 /** The bin directory of another PostgreSQL version, if PGDG's packages or .ci/install installed it. */
 export function binDirOf(version: number): string | undefined {
-  const places = [`/usr/lib/postgresql/${version}/bin`, `/opt/kornak-test/postgresql-${version}/bin`];
+  const prefix = preferred.get(version) ?? `/opt/kornak-test/postgresql-${version}`;
+  const places = [`/usr/lib/postgresql/${version}/bin`, `${prefix}/bin`];
   return places.find((dir) => existsSync(`${dir}/postgres`));
 }
 

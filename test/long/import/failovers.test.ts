@@ -9,7 +9,9 @@ import { LONG_LEASE, ownCluster, startMembers, startPair } from '../../support/c
 import { LEFTOVERS, startHosted, startOrders } from '../../support/imports.ts';
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
 import { valueAt, withQuery } from '../../support/lone-server.ts';
-import { binDirOf, describeVersions } from '../../support/postgres-versions.ts';
+import { binDirOf, describeVersions, useNextPostgres } from '../../support/postgres-versions.ts';
+
+useNextPostgres();
 
 /** Loading this table hangs on a server that has a session named "hold". It has no key, so the finish copies it again. */
 const GATE = `create function pass() returns bool language sql as $$

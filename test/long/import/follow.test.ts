@@ -21,8 +21,10 @@ import {
 } from '../../support/imports.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { LoneServer, withQuery } from '../../support/lone-server.ts';
-import { binDirOf, describeVersions } from '../../support/postgres-versions.ts';
+import { binDirOf, describeVersions, useNextPostgres } from '../../support/postgres-versions.ts';
 import { scratchDirectory } from '../../support/restores.ts';
+
+useNextPostgres();
 
 const SHOP = { database: 'shop' };
 const INSERT = 'insert into orders default values';
@@ -48,7 +50,7 @@ async function following(from: number, to: number) {
 }
 
 describeVersions([13, 14, 15, 16, 17, 18], 'from PostgreSQL %i', (from) => {
-  const to = from === 14 ? 18 : Math.max(from, 16);
+  const to = { 13: 16, 14: 18, 15: 17 }[from] ?? from;
 
   test.skipIf(binDirOf(to) === undefined)(`moves a busy shop to ${to}`, async () => {
     const { hosted, server, as, target, orders, status, leftovers } = await following(from, to);

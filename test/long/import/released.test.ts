@@ -8,8 +8,10 @@ import type { startImport } from '../../../src/features/import/start.ts';
 import { END_IMPORT, inSource, withFault } from '../../support/import-faults.ts';
 import { LEFTOVERS, refusedWith, requestFor, startHosted, startOrders, targetOn } from '../../support/imports.ts';
 import { LoneServer } from '../../support/lone-server.ts';
-import { binDirOf } from '../../support/postgres-versions.ts';
+import { binDirOf, useNextPostgres } from '../../support/postgres-versions.ts';
 import { buildRelease, historyHasRelease } from '../upgrade/released-checkout.ts';
+
+useNextPostgres();
 
 const SHOP = { database: 'shop' };
 

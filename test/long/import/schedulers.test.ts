@@ -16,8 +16,10 @@ import { inCopy, inSource, withFault } from '../../support/import-faults.ts';
 import { LEFTOVERS, prepareShop, refusedWith, requestFor, startHosted, targetOn } from '../../support/imports.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { LoneServer } from '../../support/lone-server.ts';
-import { binDirOf, describeVersions } from '../../support/postgres-versions.ts';
+import { binDirOf, describeVersions, useNextPostgres } from '../../support/postgres-versions.ts';
 import { LOST_COMMIT } from '../../support/violations.ts';
+
+useNextPostgres();
 
 const SHOP = { database: 'shop' };
 

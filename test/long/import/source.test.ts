@@ -15,7 +15,9 @@ import { END_IMPORT, inCopy, inSource, withFault } from '../../support/import-fa
 import { LEFTOVERS, refusedWith, requestFor, startHosted, targetOn } from '../../support/imports.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { LoneServer, valueAt } from '../../support/lone-server.ts';
-import { describeVersions } from '../../support/postgres-versions.ts';
+import { describeVersions, useNextPostgres } from '../../support/postgres-versions.ts';
+
+useNextPostgres();
 
 const SHOP = { database: 'shop' };
 const PGBOUNCER = '/usr/sbin/pgbouncer';
