@@ -1,4 +1,4 @@
-// The upgrade of hosts that releases 0.4.0 and later installed. installed-0.7.0.test.ts has that release's usual order.
+// The upgrade of hosts that releases 0.4.0 and later installed. installed-by-team.ts has the usual order from 0.7.0.
 import { expect, test } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { createRecords, expectArchiving, SECTIONS } from './installed-records.ts';
@@ -13,6 +13,7 @@ test.skipIf(machinesMissing() ?? !historyHasRelease('0.4.0')).each([
   { version: '0.6.0', steps: ['update', 'apply'] },
   { version: '0.6.0', steps: ['apply', 'update', 'apply'] },
   { version: '0.7.0', steps: ['apply', 'update', 'apply'] },
+  { version: '0.8.0', steps: ['apply', 'update', 'apply'] },
 ] as const)(
   'a cluster that release $version installed goes through $steps, archives, and fails over',
   { timeout: BUILD_TIMEOUT_MS + 900_000 },
