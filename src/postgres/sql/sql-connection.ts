@@ -6,7 +6,6 @@ import { reasonOf } from '../job-failure.ts';
 import { OneAtATime } from '../../system/one-at-a-time.ts';
 import type { Login } from '../options.ts';
 import { defaultPassword, withDefaultOptions } from './libpq-defaults.ts';
-import { speedUpScram } from './scram.ts';
 import { hasLoginTriggers, newerTimeouts, NO_EVENT_TRIGGERS, SEARCH_PATH, sessionOptions } from './session-settings.ts';
 import { tlsOptions, type Transport, transportsFor } from './sql-tls.ts';
 
@@ -78,8 +77,6 @@ const certificateReads = new OneAtATime();
 const passwordReads = new OneAtATime();
 /** By login, for the servers that can have login triggers. Only the server's answer to an earlier login shows that. */
 const triggerHandling = new Map<string, TriggerHandling>();
-
-speedUpScram();
 
 /**
  * One connection that never reconnects. A statement that misses its deadline closes the connection, because the driver
