@@ -1,7 +1,8 @@
 // Generates everything that follows from layers.mjs.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { at, table } from './generated.mjs';
-import { FEATURE_LEVELS, LAYERS, SETUP_LEVELS, SIMULATION } from './layers.mjs';
+import { FEATURE_LEVELS, LAYERS, POSTGRES_FOLDERS, SETUP_LEVELS, SIMULATION } from './layers.mjs';
 
 const PAGE = 'docs/explain/architecture.md';
 const UP = String.raw`^(\.\./)+`;
@@ -61,6 +62,23 @@ function setupOverrides() {
   );
 }
 
+function postgresOverrides() {
+  const names = Object.keys(POSTGRES_FOLDERS);
+  const unlisted = readdirSync(at('src/postgres'), { recursive: true, encoding: 'utf8' }).find(
+    (path) => path.endsWith('.ts') && !['.', ...names].includes(dirname(path)),
+  );
+  if (unlisted) throw new Error(`src/postgres/${unlisted} must be in one of POSTGRES_FOLDERS in scripts/layers.mjs`);
+  const topLevel = { regex: `${UP}[^/]+$`, message: 'No folder imports a file directly in src/postgres.' };
+  // An import within a layer omits the layer's name.
+  const spellings = names.map((name) => name.replace(/^\w+\//, '($&)?'));
+  return names.map((name, index) =>
+    restrict(
+      [`src/postgres/${name}/**`],
+      [...patternsOf('postgres', LAYERS.postgres), folders(['postgres', ...spellings.slice(index)]), topLevel],
+    ),
+  );
+}
+
 function lintRules() {
   const pure = Object.keys(LAYERS).filter((name) => LAYERS[name].isPure);
   const overrides = [
@@ -69,6 +87,7 @@ function lintRules() {
     ...Object.entries(LAYERS).flatMap(([name, layer]) =>
       name === 'features' ? featureOverrides() : restrict([`src/${name}/**`], patternsOf(name, layer)),
     ),
+    ...postgresOverrides(),
     ...setupOverrides(),
     {
       files: [...pure.map((name) => `src/${name}/**`), 'sim/**'],
@@ -97,8 +116,15 @@ function page() {
     contents,
     codes(imports).replace('`core`', isModelOnly ? 'the model in $&' : '$&') || 'nothing',
   ]);
+  const postgresRows = Object.entries(POSTGRES_FOLDERS).map(([name, contents]) => [codes([name]), contents]);
   const text = `<!-- prettier-ignore -->
 ${table(['Folder', 'Contents', 'May import'], rows)}
+
+\`postgres\` has three layers: \`access\` reaches the server and its files, \`observe\` watches it, and \`jobs\` changes it. \`local-server.ts\` and
+\`fitness-checks.ts\` connect them. Each folder may import only those above it in this table, and that includes types.
+
+<!-- prettier-ignore -->
+${table(['Folder of `postgres`', 'Contents'], postgresRows)}
 
 A folder of \`features\` may import only those in an earlier group: ${FEATURE_LEVELS.map(codes).join('; ')}.
 

@@ -22,7 +22,7 @@ export const LAYERS = {
   system: { contents: 'Helpers for files, processes and the operating system', imports: [...BASE] },
   store: { contents: 'The etcd client', imports: [...BASE] },
   postgres: {
-    contents: 'The PostgreSQL adapter: observation, configuration files and jobs',
+    contents: 'The PostgreSQL adapter: access to the server, observation and jobs',
     imports: [...BASE, 'system'],
   },
   config: { contents: "Reading and validating a member's file", imports: [...BASE, 'system'], isModelOnly: true },
@@ -67,6 +67,37 @@ export const LAYERS = {
 };
 
 export const SIMULATION = { imports: [...BASE, 'runtime'], ...PURE };
+
+/**
+ * The folders of src/postgres: access to the server, observing it, and jobs that change it. Each may import only those before it.
+ * Only the files directly in src/postgres may import all of them.
+ */
+export const POSTGRES_FOLDERS = {
+  disk: 'The disk probe, a separate program. Released agents start it at this path, so it must not move',
+  'access/processes': "Finding, inspecting and signaling the server's processes",
+  'access/formats': 'Decoding `pg_control`, WAL segments and timeline history files',
+  'access/base': "The adapter's options and errors",
+  'access/sql': 'Connections and logins',
+  'access/logs': "Reading the server's log",
+  'access/data': 'The data directory and its markers',
+  'access/programs': "PostgreSQL's installed programs, and the postmaster",
+  'access/wal': 'The extent of the WAL, timelines, and notes about the archive',
+  'access/conf': 'The configuration files',
+  'observe/status': 'Role, positions, replication, and the progress of long work',
+  'observe/storage': 'Whether the disks respond and have free space',
+  'observe/health': 'Whether the server works, and why it crashed or does not stream',
+  'observe/fitness': 'Whether this member could serve as the primary',
+  'jobs/context': 'What jobs share: their context, logins, hooks and copy programs',
+  'jobs/archiving': 'Archiving the WAL that a stopped server has left',
+  'jobs/directories': 'Making room for new data, and keeping the data that it replaces',
+  'jobs/server': 'Start, stop, reload, follow, promote and fence',
+  'jobs/bootstrap': 'Creating a new cluster, or cloning a replica',
+  'jobs/collations': 'Rebuilding indexes after a collation change',
+  'jobs/rewind': 'Recording a divergence, and `pg_rewind`',
+  'jobs/slots': 'Replication slots',
+  'jobs/trial': 'Trying settings on a scratch server',
+  'jobs/run': 'Running a job or a short step within its time limit',
+};
 
 /** The folders of src/features. Each may import only those in earlier rows, so no two import each other. */
 export const FEATURE_LEVELS = [

@@ -8,7 +8,7 @@ import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
 import type { Store } from '../ports/store.ts';
-import { reasonOf } from '../postgres/job-failure.ts';
+import { reasonOf } from '../postgres/access/base/job-failure.ts';
 import type { EtcdLeadership } from '../store/etcd-leadership.ts';
 import { logProblem } from './log/log-problem.ts';
 

@@ -2,7 +2,7 @@
 // mistake a running primary for a stopped one.
 import { join } from 'node:path';
 import { AGENT_ERRORS } from '../errors/agent.ts';
-import { pidFrom } from '../postgres/control/find-postmaster.ts';
+import { pidFrom } from '../postgres/access/processes/find-postmaster.ts';
 import { isRunning, readProcess, statusField, workingDirectory } from '../system/process-table.ts';
 import { readIfPresent } from '../system/write-file.ts';
 import { Refusal } from '../system/refusal.ts';

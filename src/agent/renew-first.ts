@@ -7,7 +7,7 @@ import type { LocalConfig } from '../config/local-config.ts';
 import { keysBelow } from '../core/layout/keys.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Store } from '../ports/store.ts';
-import { postmasterAtWork } from '../postgres/control/find-postmaster.ts';
+import { postmasterAtWork } from '../postgres/access/processes/find-postmaster.ts';
 import { EarlyRenewal } from '../runtime/lease/early-renewal.ts';
 import { GuardClient } from './guard/guard-client.ts';
 import { stateDirOf } from './load-config.ts';

@@ -7,7 +7,7 @@ import type { LocalConfig } from '../config/local-config.ts';
 import { READ_AT_START } from '../config/settings/catalog.ts';
 import { postgresqlOf } from '../config/sources/with-shared.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
-import { readSharedConfig } from '../postgres/conf/shared-config-file.ts';
+import { readSharedConfig } from '../postgres/access/conf/shared-config-file.ts';
 import type { AgentLog } from './log/agent-log.ts';
 import { awaitDataVolume, recordDataVolume } from './data-volume.ts';
 import { live } from './life.ts';

@@ -8,7 +8,7 @@ import { afterAttempt, dueSiteReturn, NO_SITE_RETURN, noteSiteReturn } from '../
 import { HA_ERRORS } from '../errors/ha.ts';
 import type { Log } from '../ports/log.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
-import { reasonOf } from '../postgres/job-failure.ts';
+import { reasonOf } from '../postgres/access/base/job-failure.ts';
 import { Refusal } from '../system/refusal.ts';
 import { logProblem } from './log/log-problem.ts';
 

@@ -21,7 +21,7 @@ import type { Store } from '../ports/store.ts';
 import { keysBelow } from '../core/layout/keys.ts';
 import type { LiveConfig } from './settings/live-config.ts';
 import type { AgentLog } from './log/agent-log.ts';
-import { reasonOf } from '../postgres/job-failure.ts';
+import { reasonOf } from '../postgres/access/base/job-failure.ts';
 import { deadlineIn, poll } from '../system/deadline.ts';
 import { Refusal } from '../system/refusal.ts';
 import { SiteReturner } from './site-returner.ts';

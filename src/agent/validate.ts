@@ -9,7 +9,7 @@ import { withoutMemberSecrets } from '../config/settings/secrets.ts';
 import { postgresqlOf, withShared } from '../config/sources/with-shared.ts';
 import { type ValidateArguments, validateConfig } from '../config/validate-config.ts';
 import { yamlBlock } from '../config/yaml/yaml-text.ts';
-import { ServedAddress } from '../postgres/control/served-address.ts';
+import { ServedAddress } from '../postgres/access/processes/served-address.ts';
 import type { Arguments } from './arguments.ts';
 import { accountFor } from './run-as.ts';
 import { LiveConfig } from './settings/live-config.ts';

@@ -9,7 +9,7 @@ import type { ClusterState } from '../features/feature.ts';
 import { Host } from '../features/host/host.ts';
 import { logFailure } from '../features/host/problem-of.ts';
 import { FEATURES } from '../features/registry.ts';
-import { reasonOf } from '../postgres/job-failure.ts';
+import { reasonOf } from '../postgres/access/base/job-failure.ts';
 import { etcdOptionsOf } from '../store/etcd-access.ts';
 import { EtcdStore } from '../store/etcd-store.ts';
 import { PROCESS_CLOCK } from '../system/process-clock.ts';

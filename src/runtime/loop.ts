@@ -8,7 +8,7 @@ import { problemFields } from '../errors/problem.ts';
 import { RUNTIME_ERRORS } from '../errors/runtime.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
-import { backOffMs } from './back-off.ts';
+import { backOffMs } from '../core/model/back-off.ts';
 import type { Undone } from './execute/index.ts';
 
 /** Limits the sustained rate to 20 cycles a second, however many events there are. */

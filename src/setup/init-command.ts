@@ -10,7 +10,7 @@ import type { JsonRecord } from '../core/model/json-record.ts';
 import type { Terminal } from '../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../errors/features/setup.ts';
 import { newPasswordHash } from '../features/dashboard/server/passwords.ts';
-import { generatePassword } from '../postgres/sql/password-verifier.ts';
+import { generatePassword } from '../postgres/access/sql/password-verifier.ts';
 import { Refusal } from '../system/refusal.ts';
 import { shellQuote } from '../system/shell-quote.ts';
 import { withSecrets } from './cluster-file/feature-sections.ts';

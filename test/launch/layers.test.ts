@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { FEATURE_LEVELS, LAYERS, SETUP_LEVELS } from '../../scripts/layers.mjs';
+import { FEATURE_LEVELS, LAYERS, POSTGRES_FOLDERS, SETUP_LEVELS } from '../../scripts/layers.mjs';
 import { buildScratchRepo, layers, repository, type ScratchRepo } from './scratch-repo.ts';
 
 const pure = ['src/core', 'src/ports', 'src/runtime', 'sim'];
@@ -35,6 +35,21 @@ test.each([
   const mayImport = (from, to) => !refused.includes(`src/${layer}/${from}/uses-${to}.ts: no-restricted-imports`);
   expect(pairs.filter(([one, other]) => mayImport(one, other) && mayImport(other, one))).toEqual([]);
   expect(mayImport(higher, lower)).toBe(true);
+});
+
+test('a folder of postgres may import only earlier ones, even for a type', () => {
+  const names = [...Object.keys(POSTGRES_FOLDERS), '.'].map((name) => join('src/postgres', name));
+  const forbidden: string[] = [];
+  for (const [level, from] of names.entries()) {
+    repo.write(`${from}/thing.ts`, 'export type Thing = 1;\n');
+    for (const [index, to] of names.entries()) {
+      const path = `${from}/uses-${index}.ts`;
+      const target = relative(from, `${to}/thing.ts`).replace(/^\w/, './$&');
+      repo.write(path, `import type { Thing } from '${target}';\n\nexport const one: Thing = 1;\n`);
+      if (index > level) forbidden.push(`${path}: no-restricted-imports`);
+    }
+  }
+  expect(new Set(repo.lint())).toEqual(new Set(forbidden));
 });
 
 test('no folder of setup imports a file above it', () => {

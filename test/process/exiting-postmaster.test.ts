@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
-import { isOnlyArchiving } from '../../src/postgres/wal/last-archiving.ts';
+import { isOnlyArchiving } from '../../src/postgres/jobs/archiving/last-archiving.ts';
 import { PROCESS_CLOCK } from '../../src/system/process-clock.ts';
 
 test.each([

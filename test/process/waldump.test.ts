@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { lsn } from '../../src/core/model/lsn.ts';
 import type { ReadableWal } from '../../src/core/model/wal-report.ts';
-import { readableWal } from '../../src/postgres/wal/readable-wal.ts';
+import { readableWal } from '../../src/postgres/access/wal/readable-wal.ts';
 import { deadlineIn } from '../../src/system/deadline.ts';
 import { realClock } from '../support/real-clock.ts';
 

@@ -8,7 +8,7 @@ import type { ImportRequest } from '../../src/features/import/api.ts';
 import { checkNode } from '../../src/features/import/node-check.ts';
 import { type Target, withSession } from '../../src/features/import/target.ts';
 import { findServerOwner } from '../../src/local/process/postgres-account.ts';
-import { scramVerifier } from '../../src/postgres/sql/password-verifier.ts';
+import { scramVerifier } from '../../src/postgres/access/sql/password-verifier.ts';
 import { deadlineIn } from '../../src/system/deadline.ts';
 import { type LoneServer, TASK, valueAt, withQuery } from './lone-server.ts';
 import { binDirOf } from './postgres-versions.ts';

@@ -10,7 +10,7 @@ import { Redacted } from '../../src/core/model/redacted.ts';
 import type { Problem } from '../../src/errors/problem.ts';
 import { processesIn } from '../../src/local/process/processes.ts';
 import { LocalServer } from '../../src/postgres/local-server.ts';
-import type { PostgresOptions } from '../../src/postgres/options.ts';
+import type { PostgresOptions } from '../../src/postgres/access/base/options.ts';
 import type { SystemAccount } from '../../src/system/as-account.ts';
 import { freePorts } from '../../src/local/network/ports.ts';
 import { eventually, realClock } from './real-clock.ts';

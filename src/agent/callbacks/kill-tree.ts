@@ -1,4 +1,4 @@
-import { signal } from '../../postgres/control/kill-server.ts';
+import { signal } from '../../postgres/access/processes/kill-server.ts';
 import { allProcesses } from '../../system/process-table.ts';
 
 /** Kills a process and its descendants. They are stopped first, so that none can fork in the meantime. */

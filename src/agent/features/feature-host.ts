@@ -15,7 +15,7 @@ import { HOST_ERRORS } from '../../errors/features/host.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { FeatureApi } from '../../ports/feature-api.ts';
 import type { Log } from '../../ports/log.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';
 import { logProblem } from '../log/log-problem.ts';
 import { steadyMs } from '../supervise/restart-delay.ts';

@@ -11,7 +11,7 @@ import type {
 } from '../../core/model/feature-messages.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { SMALL_MALLOC } from '../../system/child-environment.ts';
 
 export interface HostLimits {

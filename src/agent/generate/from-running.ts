@@ -10,9 +10,9 @@ import { AGENT_ERRORS } from '../../errors/agent.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { deadlineIn } from '../../system/deadline.ts';
-import { pidFrom } from '../../postgres/control/find-postmaster.ts';
+import { pidFrom } from '../../postgres/access/processes/find-postmaster.ts';
 import { executable } from '../../system/process-table.ts';
-import { type SqlPlace, withConnection } from '../../postgres/sql/sql-connection.ts';
+import { type SqlPlace, withConnection } from '../../postgres/access/sql/sql-connection.ts';
 import { placeFromDsn } from './place-from-dsn.ts';
 import { UNKNOWN } from './sample.ts';
 

@@ -12,7 +12,7 @@ import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { AGENT_ERRORS } from '../../errors/agent.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import type { Arguments } from '../arguments.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { SystemClock } from '../system-clock.ts';

@@ -3,8 +3,8 @@ import { userInfo } from 'node:os';
 import { Redacted } from '../../core/model/redacted.ts';
 import { AGENT_ERRORS } from '../../errors/agent.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
-import { conninfoPairs } from '../../postgres/sql/conninfo.ts';
-import type { SqlPlace } from '../../postgres/sql/sql-connection.ts';
+import { conninfoPairs } from '../../postgres/access/sql/conninfo.ts';
+import type { SqlPlace } from '../../postgres/access/sql/sql-connection.ts';
 
 const OPTIONS = [
   'sslmode',

@@ -2,7 +2,7 @@ import { valueAt } from '../../config/sources/config-document.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { serverParameters } from '../../core/settings/server-parameters.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { findBinaries } from '../../postgres/control/binaries.ts';
+import { findBinaries } from '../../postgres/access/programs/binaries.ts';
 import { deadlineIn } from '../../system/deadline.ts';
 
 /** Placeholder for a value that the user must fill in. */

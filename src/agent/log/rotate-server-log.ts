@@ -3,8 +3,8 @@ import { type FileHandle, open, rename, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Log } from '../../ports/log.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
-import { logSize } from '../../postgres/status/server-log.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
+import { logSize } from '../../postgres/access/logs/server-log.ts';
 import { exists } from '../../system/write-file.ts';
 
 const MIB = 2 ** 20;

@@ -1,7 +1,7 @@
 // Saves the tested settings in the state directory, so that a restarted agent never gives PostgreSQL rejected settings.
 import { join } from 'node:path';
 import { z } from 'zod';
-import { directoryVersion } from '../../postgres/data/data-directory.ts';
+import { directoryVersion } from '../../postgres/access/data/data-directory.ts';
 import { readIfPresent, writeFileIfChanged } from '../../system/write-file.ts';
 
 const map = z.record(z.string(), z.unknown());

@@ -12,7 +12,7 @@ import {
 import { hasRepository } from '../../config/features/backup.ts';
 import { featureSettingsOf } from '../../config/features/feature-settings.ts';
 import type { InEffect } from '../../config/effective-values.ts';
-import type { PostgresOptions } from '../../postgres/options.ts';
+import type { PostgresOptions } from '../../postgres/access/base/options.ts';
 
 export function withBackups(options: PostgresOptions, { document, shared }: InEffect): PostgresOptions {
   const dir = backupDirOf(options.stateDir);

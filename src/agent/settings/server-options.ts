@@ -2,9 +2,9 @@ import type { LocalConfig } from '../../config/local-config.ts';
 import type { ReplicaMethod } from '../../core/model/user-programs.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
-import type { Hook, PostgresOptions } from '../../postgres/options.ts';
+import type { Hook, PostgresOptions } from '../../postgres/access/base/options.ts';
 import type { SystemAccount } from '../../system/as-account.ts';
-import type { ServedAddress } from '../../postgres/control/served-address.ts';
+import type { ServedAddress } from '../../postgres/access/processes/served-address.ts';
 import { diskProgram } from '../own-programs.ts';
 
 export interface ServerSurroundings {

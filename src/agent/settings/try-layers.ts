@@ -7,12 +7,12 @@ import { SETTINGS_ROLES, type SettingsRole } from '../../core/settings/role-sett
 import { serverParameters } from '../../core/settings/server-parameters.ts';
 import { shownValue } from '../../core/settings/setting-problem.ts';
 import type { TrialLine } from '../../core/settings/settings-trial.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
-import { type Catalogue, readCatalogue } from '../../postgres/trial/catalogue.ts';
-import { correctParameters } from '../../postgres/trial/correct-parameters.ts';
-import type { TrialPlace } from '../../postgres/trial/trial-place.ts';
-import { type Candidate, tryStart } from '../../postgres/trial/try-start.ts';
-import { withTrialPlace } from '../../postgres/trial/with-trial-place.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
+import { type Catalogue, readCatalogue } from '../../postgres/jobs/trial/catalogue.ts';
+import { correctParameters } from '../../postgres/jobs/trial/correct-parameters.ts';
+import type { TrialPlace } from '../../postgres/jobs/trial/trial-place.ts';
+import { type Candidate, tryStart } from '../../postgres/jobs/trial/try-start.ts';
+import { withTrialPlace } from '../../postgres/jobs/trial/with-trial-place.ts';
 import type { Layers, LiveConfig, Outcome } from './live-config.ts';
 import { serverOptions, type ServerSurroundings } from './server-options.ts';
 

@@ -1,6 +1,6 @@
 // The state of the admin feature. It runs one change at a time.
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
-import { SqlFailure } from '../../postgres/sql/sql-connection.ts';
+import { SqlFailure } from '../../postgres/access/base/sql-failure.ts';
 import { deadlineIn, poll } from '../../system/deadline.ts';
 import { OneAtATime } from '../../system/one-at-a-time.ts';
 import { Refusal } from '../../system/refusal.ts';

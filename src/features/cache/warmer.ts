@@ -3,7 +3,7 @@ import { freemem } from 'node:os';
 import { periodic } from '../../api/client.ts';
 import type { Member } from '../../core/model/cluster.ts';
 import { durationText, sizeText } from '../../core/model/units.ts';
-import { memoryBytes } from '../../postgres/trial/memory.ts';
+import { memoryBytes } from '../../postgres/access/processes/memory.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
 import { errorText } from '../query.ts';
 import type { CacheStatus } from './api.ts';

@@ -1,8 +1,8 @@
 // Runs this member's checksum passes, and keeps its record in etcd. See docs/adr/0069-checksum-passes.md.
 import { isDeepStrictEqual } from 'node:util';
 import { sizeText } from '../../core/model/units.ts';
-import { directoryId, hasChecksumFailures } from '../../postgres/health/checksum-failures.ts';
-import { recordPassDamage } from '../../postgres/health/known-damage.ts';
+import { directoryId, hasChecksumFailures } from '../../postgres/observe/health/checksum-failures.ts';
+import { recordPassDamage } from '../../postgres/observe/health/known-damage.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { FeatureContext, HeldKey, LocalMember } from '../feature.ts';
 import { errorText } from '../query.ts';

@@ -1,6 +1,6 @@
 // Who may connect to a restored copy.
 import { dirname, join } from 'node:path';
-import { configDirOf } from '../../postgres/options.ts';
+import { configDirOf } from '../../postgres/access/base/options.ts';
 import { exists, writeFileIfChanged } from '../../system/write-file.ts';
 import { configuredParameter, type Host, readAsPostgres } from './host.ts';
 

@@ -2,8 +2,8 @@
 // at any moment it is complete or missing.
 import { rename, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { directoryVersion, isEmptyDirectory } from '../../postgres/data/data-directory.ts';
-import { relink } from '../../postgres/data/linked-directories.ts';
+import { directoryVersion, isEmptyDirectory } from '../../postgres/access/data/data-directory.ts';
+import { relink } from '../../postgres/access/data/linked-directories.ts';
 import { ensureDirectory, exists, type FileOwner, syncDirectory } from '../../system/write-file.ts';
 import {
   beforeUpgradeLabel,

@@ -2,8 +2,8 @@
 // puts it in place: DATA_DIR.LABEL, WAL_DIR.LABEL, and TABLESPACE/kornak.LABEL.
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { linksOf, targetOf } from '../../postgres/data/linked-directories.ts';
-import { isWritable } from '../../postgres/data/relocate.ts';
+import { linksOf, targetOf } from '../../postgres/access/data/linked-directories.ts';
+import { isWritable } from '../../postgres/access/data/relocate.ts';
 import { mountInTheWay, mountPoints } from '../../system/mount-points.ts';
 import { removeTree } from '../../system/file-tree.ts';
 

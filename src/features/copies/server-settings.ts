@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { confLine } from '../../postgres/conf/postgresql-conf.ts';
-import { confNamesOf, confPathOf } from '../../postgres/options.ts';
+import { confLine } from '../../postgres/access/conf/postgresql-conf.ts';
+import { confNamesOf, confPathOf } from '../../postgres/access/base/options.ts';
 import { lastLines } from '../../system/run-program.ts';
 import { exists, removeFile, replaceFile } from '../../system/write-file.ts';
 import {
@@ -15,7 +15,7 @@ import {
   runAsPostgres,
   readAsPostgres,
 } from './host.ts';
-import { withoutUnknownDefault } from '../../postgres/slots/standby-slots.ts';
+import { withoutUnknownDefault } from '../../postgres/access/conf/standby-slots.ts';
 
 export type Parameters = Readonly<Record<string, string>>;
 

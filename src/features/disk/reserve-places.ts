@@ -1,7 +1,7 @@
 // Where a member keeps its reserves: one file on each file system with data, WAL or etcd.
 import { realpath, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { isWritable } from '../../postgres/data/relocate.ts';
+import { isWritable } from '../../postgres/access/data/relocate.ts';
 import { linksIn, parked } from '../copies/places.ts';
 
 export interface Directories {

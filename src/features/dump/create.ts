@@ -2,7 +2,7 @@
 import { readdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { PROBE_NAME } from '../../config/features/probe.ts';

@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { exists } from '../../system/write-file.ts';
 import type { Dump, DumpListing } from './status.ts';

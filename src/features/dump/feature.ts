@@ -8,7 +8,7 @@ import { operationText } from '../../core/operations/record.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Feature, FeatureMetric } from '../feature.ts';
 import { metric } from '../metrics.ts';

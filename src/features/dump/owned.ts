@@ -1,7 +1,7 @@
 // Restores a dump for another owner as an import does: an unprivileged user loads it, and the database's owner gets every object.
 import { isDeepStrictEqual } from 'node:util';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
-import { identifier } from '../../postgres/bootstrap/create-roles.ts';
+import { identifier } from '../../postgres/jobs/bootstrap/create-roles.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type Catalog, membersOf, readCatalog, roleNamed } from '../admin/roles/catalog.ts';
 import { findGroup, groupName } from '../admin/roles/groups.ts';

@@ -2,7 +2,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { listDumps, ROLES } from './directory.ts';
 import { checkedFile, type DumpFile } from './dump-file.ts';

@@ -11,7 +11,7 @@ import type {
 } from '../../core/model/feature-messages.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import type { Log } from '../../ports/log.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { etcdOptionsOf } from '../../store/etcd-access.ts';
 import { EtcdStore } from '../../store/etcd-store.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';

@@ -9,7 +9,7 @@ import { operationJson, type OperationRecord } from '../../core/operations/recor
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Log } from '../../ports/log.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { ensureDirectory, type FileOwner, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 import type { FeatureOperations } from '../feature.ts';
 import { logFailure, featureProblem } from './problem-of.ts';

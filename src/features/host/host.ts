@@ -9,7 +9,7 @@ import { etcdDcs } from '../../client/etcd-dcs.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Log } from '../../ports/log.ts';
-import { readCrashes } from '../../postgres/crashes/crash-record.ts';
+import { readCrashes } from '../../postgres/observe/health/crash-record.ts';
 import { AuditTrail } from '../../store/audit-trail.ts';
 import type { EtcdStore } from '../../store/etcd-store.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';

@@ -1,5 +1,5 @@
 // One local connection that stays open between periodic readings. A new backend costs far more than their queries.
-import { SqlConnection, type SqlPlace } from '../../postgres/sql/sql-connection.ts';
+import { SqlConnection, type SqlPlace } from '../../postgres/access/sql/sql-connection.ts';
 import type { Deadline } from '../../system/deadline.ts';
 
 const IDLE_MS = 15_000;

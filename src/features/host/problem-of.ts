@@ -2,7 +2,7 @@ import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { type Problem, problemFields } from '../../errors/problem.ts';
 import type { Log } from '../../ports/log.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 
 export function featureProblem(feature: string, error: unknown): Problem {
   return error instanceof KornakError ? error.problem : HOST_ERRORS.failed({ feature, detail: reasonOf(error) });

@@ -4,7 +4,7 @@ import {
   type SqlPlace,
   type Statement,
   withConnection,
-} from '../../postgres/sql/sql-connection.ts';
+} from '../../postgres/access/sql/sql-connection.ts';
 import { deadlineIn } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import type { LocalMember } from '../feature.ts';

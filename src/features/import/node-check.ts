@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { IMPORT_ERRORS } from '../../errors/features/import.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { SqlFailure } from '../../postgres/sql/sql-connection.ts';
+import { SqlFailure } from '../../postgres/access/base/sql-failure.ts';
 import { checkSpace } from '../../system/disk-space.ts';
 import { exists } from '../../system/write-file.ts';
 import { freeBytes, RESERVE_BYTES } from '../copies/disk-watch.ts';

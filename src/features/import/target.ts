@@ -2,9 +2,9 @@
 import type { RunningOperation } from '../../client/record/operation.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { Upstream } from '../../core/model/local-postgres.ts';
-import { conninfo } from '../../postgres/sql/conninfo.ts';
-import { newerTimeouts, NO_TEMP_FILE_LIMIT, SUPERUSER_OPTIONS } from '../../postgres/sql/session-settings.ts';
-import { type SqlPlace, withConnection } from '../../postgres/sql/sql-connection.ts';
+import { conninfo } from '../../postgres/access/sql/conninfo.ts';
+import { newerTimeouts, NO_TEMP_FILE_LIMIT, SUPERUSER_OPTIONS } from '../../postgres/access/sql/session-settings.ts';
+import { type SqlPlace, withConnection } from '../../postgres/access/sql/sql-connection.ts';
 import { allEnded } from '../../system/all-ended.ts';
 import type { SystemAccount } from '../../system/as-account.ts';
 import { atMost, type Deadline, deadlineIn } from '../../system/deadline.ts';

@@ -3,12 +3,12 @@ import { dirname, join } from 'node:path';
 import { PROBE_NAME } from '../../config/features/probe.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { PROBE_ERRORS } from '../../errors/features/probe.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { readIfPresent } from '../../system/write-file.ts';
 import type { RunSql } from '../admin/roles/catalog.ts';
 import { runSteps } from '../admin/roles/change.ts';
-import { isVerifierOf, scramVerifier } from '../../postgres/sql/password-verifier.ts';
+import { isVerifierOf, scramVerifier } from '../../postgres/access/sql/password-verifier.ts';
 import { passwordClause } from '../admin/roles/steps.ts';
 import type { LocalMember } from '../feature.ts';
 import {

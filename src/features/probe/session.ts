@@ -1,8 +1,9 @@
 // What the probe does as a client. A session lasts for one attempt, so none delays a pause, a drain or a reload of a proxy.
 import type { Redacted } from '../../core/model/redacted.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
-import { SqlConnection, SqlFailure } from '../../postgres/sql/sql-connection.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
+import { SqlConnection } from '../../postgres/access/sql/sql-connection.ts';
+import { SqlFailure } from '../../postgres/access/base/sql-failure.ts';
 import { type Deadline, deadlineIn, remainingMs } from '../../system/deadline.ts';
 import type { Endpoint } from './endpoints.ts';
 import { runningClock } from './running-clock.ts';

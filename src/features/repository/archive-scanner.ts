@@ -2,7 +2,7 @@
 // does not grow with the archive.
 import type { HistoryEntry } from '../../core/model/cluster.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { historyFileName } from '../../postgres/wal/history-file.ts';
+import { historyFileName } from '../../postgres/access/formats/history-file.ts';
 import { atMost, type Deadline, isOver } from '../../system/deadline.ts';
 import { DIRECTORY_BYTES, directoryOf, neighborOf, type Stretch, stretchesOf, timelineOf } from './archive-index.ts';
 import { type Catalog, type Contents, segmentBytesOf, WalPath } from './coverage.ts';

@@ -1,8 +1,8 @@
 // Works out what can be restored. pgBackRest's own checks do not notice WAL that is missing at a timeline switch. Pure.
 import type { HistoryEntry } from '../../core/model/cluster.ts';
 import { type Lsn, lsn, lsnToText } from '../../core/model/lsn.ts';
-import { historyFileName } from '../../postgres/wal/history-file.ts';
-import { segmentName } from '../../postgres/wal/wal-segments.ts';
+import { historyFileName } from '../../postgres/access/formats/history-file.ts';
+import { segmentName } from '../../postgres/access/formats/wal-segments.ts';
 import { type ArchiveIndex, DIRECTORY_BYTES, directoryOf, isMissing, storedMsOf, timelineOf } from './archive-index.ts';
 import type { Backup, StanzaInfo } from './pgbackrest/info.ts';
 import type { ArchiveGap, BackupEntry, RestorableRange } from './status.ts';

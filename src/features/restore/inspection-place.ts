@@ -1,7 +1,7 @@
 // An inspection that does not fit beside the data directory uses the volume that is configured for drills.
 import { basename, join } from 'node:path';
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
-import { realPath } from '../../postgres/control/find-postmaster.ts';
+import { realPath } from '../../postgres/access/processes/find-postmaster.ts';
 import { removeTree } from '../../system/file-tree.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Host } from '../copies/host.ts';

@@ -1,6 +1,6 @@
 // What restored data does to other servers: its subscriptions, its subscribers and its scheduled jobs.
 import { join } from 'node:path';
-import { confLine, withoutSettings } from '../../postgres/conf/postgresql-conf.ts';
+import { confLine, withoutSettings } from '../../postgres/access/conf/postgresql-conf.ts';
 import { replaceIfChanged } from '../../system/write-file.ts';
 import { librariesFor, SCHEDULERS, schedulersAmong } from '../copies/server-settings.ts';
 import { type Host, readAsPostgres } from '../copies/host.ts';

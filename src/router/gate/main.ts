@@ -5,7 +5,7 @@ import { AgentLog } from '../../agent/log/agent-log.ts';
 import { PAUSE_TOLERANCE_MAX_S } from '../../core/settings/pause-tolerance.ts';
 import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import { Gate, type GateOptions } from '../../features/routing/gate/gate.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal, WrongUsage } from '../../system/refusal.ts';
 import { FLUSH_MS, notify, runService } from '../service.ts';
 

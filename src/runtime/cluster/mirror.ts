@@ -7,7 +7,7 @@ import { ETCD_ERRORS } from '../../errors/etcd.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { CancelTimer, Clock } from '../../ports/clock.ts';
 import type { KeyValue, Revision, Store, Watch, WatchEvent } from '../../ports/store.ts';
-import { backOffMs } from '../back-off.ts';
+import { backOffMs } from '../../core/model/back-off.ts';
 import { BUDGETS } from '../budgets.ts';
 import { type KeyChange, KeyMap } from './key-map.ts';
 

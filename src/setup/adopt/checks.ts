@@ -11,8 +11,8 @@ import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { certificatesIn } from '../../features/admin/tls/certificates.ts';
-import { isGenerated } from '../../postgres/conf/postgresql-conf.ts';
-import { isVerifierOf } from '../../postgres/sql/password-verifier.ts';
+import { isGenerated } from '../../postgres/access/conf/postgresql-conf.ts';
+import { isVerifierOf } from '../../postgres/access/sql/password-verifier.ts';
 import {
   type ClusterSpec,
   type Host,

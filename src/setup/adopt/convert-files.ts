@@ -2,7 +2,7 @@
 import { readFile, realpath, rename, rm, stat, symlink } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { confLine, RECOVERY_MARK, recoveryLinesOf } from '../../postgres/conf/postgresql-conf.ts';
+import { confLine, RECOVERY_MARK, recoveryLinesOf } from '../../postgres/access/conf/postgresql-conf.ts';
 import { exists, removeFile, replaceFile, syncDirectory } from '../../system/write-file.ts';
 import { keep } from '../apply/stock-cluster.ts';
 import { sha256 } from '../observe/host-facts.ts';

@@ -2,7 +2,7 @@
 import { access, constants, mkdir, readdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { JsonRecord } from '../../core/model/json-record.ts';
-import { DYNAMIC_FILE, writeSharedConfig } from '../../postgres/conf/shared-config-file.ts';
+import { DYNAMIC_FILE, writeSharedConfig } from '../../postgres/access/conf/shared-config-file.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import { exists, removeFile, replaceFile } from '../../system/write-file.ts';
 import { STOP_MS } from '../apply/cluster-actions.ts';

@@ -10,9 +10,9 @@ import {
   OLD_LOOKUP_CALLERS_SQL,
   OLD_LOOKUP_DATABASES_SQL,
 } from '../../features/routing/pgbouncer/old-lookup-sql.ts';
-import { identifier } from '../../postgres/bootstrap/create-roles.ts';
-import { scramVerifier } from '../../postgres/sql/password-verifier.ts';
-import { literal } from '../../postgres/sql/sql-connection.ts';
+import { identifier } from '../../postgres/jobs/bootstrap/create-roles.ts';
+import { scramVerifier } from '../../postgres/access/sql/password-verifier.ts';
+import { literal } from '../../postgres/access/sql/sql-connection.ts';
 import { deadlineIn, poll } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { hostsWith, type UserSpec } from '../cluster-file/cluster-spec.ts';

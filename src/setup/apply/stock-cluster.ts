@@ -1,7 +1,7 @@
 // Moves Debian's unused cluster away from a data directory that a member needs.
 import { readFile, rename, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { DYNAMIC_FILE } from '../../postgres/conf/shared-config-file.ts';
+import { DYNAMIC_FILE } from '../../postgres/access/conf/shared-config-file.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import { exists, removeFile, replaceFile, syncDirectory } from '../../system/write-file.ts';
 import { stockClusterUnit } from '../observe/stock-services.ts';

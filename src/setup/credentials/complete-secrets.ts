@@ -1,7 +1,7 @@
 // Generates the passwords and certificates that the secrets directory lacks.
 import { secretFromText } from '../../config/sources/secret-files.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
-import { checkPassword, generatePassword } from '../../postgres/sql/password-verifier.ts';
+import { checkPassword, generatePassword } from '../../postgres/access/sql/password-verifier.ts';
 import {
   certificatesIn,
   checkAuthority,

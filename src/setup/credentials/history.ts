@@ -13,7 +13,7 @@ import { certificatesOf, HISTORY_FILE, secretLine, type Secrets } from '../rende
 import { passwordsOnHosts, userPasswordName } from './complete-secrets.ts';
 import { namedSecrets } from './from-hosts.ts';
 import { CLUSTER_PASSWORDS, dashboardLogins, KEPT_DIR, secretNamesIn } from './names.ts';
-import { isVerifierOf, saltOf } from '../../postgres/sql/password-verifier.ts';
+import { isVerifierOf, saltOf } from '../../postgres/access/sql/password-verifier.ts';
 import { nextName } from './secrets-replacement.ts';
 
 export interface Comparison {

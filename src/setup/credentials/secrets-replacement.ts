@@ -5,7 +5,7 @@ import { recordFromJson } from '../../core/layout/fields.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { newPasswordHash } from '../../features/dashboard/server/passwords.ts';
-import { checkPassword, generatePassword } from '../../postgres/sql/password-verifier.ts';
+import { checkPassword, generatePassword } from '../../postgres/access/sql/password-verifier.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
 import { secretLine, type Secrets } from '../render/secrets.ts';

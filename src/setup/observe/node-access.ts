@@ -8,7 +8,7 @@ import { Redacted } from '../../core/model/redacted.ts';
 import { realClient } from '../../ctl/real-session.ts';
 import type { RunSql } from '../../features/admin/roles/catalog.ts';
 import { sqlOn } from '../../features/host/run-sql.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { type Host, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { passwordPath, PATHS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';

@@ -2,7 +2,7 @@
 import { timelineOf } from '../../features/repository/archive-index.ts';
 import type { Catalog } from '../../features/restore/plan/catalog.ts';
 import { utcText } from '../../features/restore/request.ts';
-import { segmentStart } from '../../postgres/wal/wal-segments.ts';
+import { segmentStart } from '../../postgres/access/formats/wal-segments.ts';
 
 type Archive = Pick<Catalog, 'segments' | 'segmentBytes' | 'histories' | 'historyTimes' | 'backups'>;
 

@@ -4,7 +4,7 @@ import { shellFile } from '../../system/shell-file.ts';
 import type { Blueprint } from './blueprint.ts';
 import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
 import { stateDirOf, UNITS } from './layout.ts';
-import { collationRecordPath } from '../../postgres/collations/collation-record.ts';
+import { collationRecordPath } from '../../postgres/jobs/collations/collation-record.ts';
 import { recordField, textField } from '../../core/layout/fields.ts';
 
 export const APT_CONFIG = '/etc/apt/apt.conf.d/60kornak';

@@ -4,7 +4,7 @@ import type { RunningOperation } from '../../client/record/operation.ts';
 import { operationText } from '../../core/operations/record.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { STOP_MS } from '../apply/cluster-actions.ts';
 import { executePlan } from '../apply/execute-plan.ts';

@@ -9,7 +9,7 @@ import { HOST_UPDATE, unfinishedTurn, updatingNode } from '../../core/operations
 import { WINDOW_ERRORS } from '../../errors/features/window.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { type NodeReport, openWindow, type WindowState } from '../../features/health/facts/window.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { WindowSettings } from '../render/window-files.ts';
 import {

@@ -2,8 +2,8 @@
 import { PROBE_NAME } from '../../config/features/probe.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { PASSWORD_SQL } from '../../features/probe/schema.ts';
-import { reasonOf } from '../../postgres/job-failure.ts';
-import { SqlConnection, type SqlPlace } from '../../postgres/sql/sql-connection.ts';
+import { reasonOf } from '../../postgres/access/base/job-failure.ts';
+import { SqlConnection, type SqlPlace } from '../../postgres/access/sql/sql-connection.ts';
 import { type Deadline, deadlineIn, pause } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';

@@ -5,7 +5,7 @@ import type { RunSql } from '../../../src/features/admin/roles/catalog.ts';
 import { type AccessChange, listUsers, planChange, runSteps } from '../../../src/features/admin/roles/change.ts';
 import type { Access } from '../../../src/features/admin/roles/plan-user.ts';
 import { shownSteps } from '../../../src/features/admin/roles/steps.ts';
-import { scramVerifier } from '../../../src/postgres/sql/password-verifier.ts';
+import { scramVerifier } from '../../../src/postgres/access/sql/password-verifier.ts';
 import { LoneServer, valueAt, withQuery } from '../../support/lone-server.ts';
 
 export const DENIED = { code: '42501' };

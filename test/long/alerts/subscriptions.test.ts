@@ -4,7 +4,7 @@ import { readSubscriptions, SubscriptionWatch } from '../../../src/features/heal
 import { subscriptionErrors } from '../../../src/features/health/facts/subscription-errors.ts';
 import { sqlOn } from '../../../src/features/host/run-sql.ts';
 import { until } from '../../../src/local/wait.ts';
-import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { localPlace } from '../../../src/postgres/access/sql/sql-places.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf, describeVersions } from '../../support/postgres-versions.ts';
 

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { archivingCommands } from '../../../src/config/features/backup-commands.ts';
 import { restoreWalScript } from '../../../src/features/backup/member/scripts.ts';
 import { run } from '../../../src/local/process/run.ts';
-import { PLACEHOLDER } from '../../../src/postgres/wal/history-file.ts';
+import { PLACEHOLDER } from '../../../src/postgres/access/formats/history-file.ts';
 
 const SEGMENT = '000000010000000000000007';
 

@@ -7,7 +7,7 @@ import { listBuffers } from '../../../src/features/cache/list-buffers.ts';
 import { decodePages } from '../../../src/features/cache/page-set.ts';
 import { readLayout } from '../../../src/features/checksums/layout.ts';
 import { sqlOn } from '../../../src/features/host/run-sql.ts';
-import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { localPlace } from '../../../src/postgres/access/sql/sql-places.ts';
 import { PostgresBench, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf, describeVersions } from '../../support/postgres-versions.ts';
 

@@ -7,7 +7,7 @@ import { decodeMember } from '../../../src/core/layout/member-key.ts';
 import { isDamaged } from '../../../src/core/model/fitness.ts';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import type { ChecksumRecord } from '../../../src/features/checksums/record.ts';
-import { directoryId } from '../../../src/postgres/health/checksum-failures.ts';
+import { directoryId } from '../../../src/postgres/observe/health/checksum-failures.ts';
 import { expectResolved, nextFiring, quickAlerts } from '../../support/alert-cluster.ts';
 import { shareCluster, startMembers } from '../../support/cluster-fixtures.ts';
 import { Doctor } from '../../support/doctor.ts';

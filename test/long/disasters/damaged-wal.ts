@@ -1,7 +1,7 @@
 // Changes the WAL files of a machine.
 import type { Machine } from '../../../lab/machines/machine.ts';
 import { lsnFromText } from '../../../src/core/model/lsn.ts';
-import { segmentName } from '../../../src/postgres/wal/wal-segments.ts';
+import { segmentName } from '../../../src/postgres/access/formats/wal-segments.ts';
 import { DATA_DIR } from './lost-machines.ts';
 
 const SEGMENT_BYTES = 16n * 2n ** 20n;

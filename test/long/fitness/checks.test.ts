@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { loginRepair } from '../../../src/api/switchover/login-repair.ts';
 import type { LoginTarget } from '../../../src/core/model/fitness.ts';
-import { CompatibilityWatch } from '../../../src/postgres/fitness/compatibility-watch.ts';
-import { LoginWatch } from '../../../src/postgres/fitness/login-watch.ts';
+import { CompatibilityWatch } from '../../../src/postgres/observe/fitness/compatibility-watch.ts';
+import { LoginWatch } from '../../../src/postgres/observe/fitness/login-watch.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 

@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { RebuildCrashes } from '../../../src/postgres/collations/rebuild-crashes.ts';
-import { rebuildIndexes } from '../../../src/postgres/collations/rebuild.ts';
-import { surveyObjects } from '../../../src/postgres/collations/survey.ts';
-import { ConfigurationFiles } from '../../../src/postgres/conf/configuration-files.ts';
-import { CompatibilityWatch } from '../../../src/postgres/fitness/compatibility-watch.ts';
+import { RebuildCrashes } from '../../../src/postgres/jobs/collations/rebuild-crashes.ts';
+import { rebuildIndexes } from '../../../src/postgres/jobs/collations/rebuild.ts';
+import { surveyObjects } from '../../../src/postgres/jobs/collations/survey.ts';
+import { ConfigurationFiles } from '../../../src/postgres/access/conf/configuration-files.ts';
+import { CompatibilityWatch } from '../../../src/postgres/observe/fitness/compatibility-watch.ts';
 import { PostgresBench, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { RunningOperation } from '../../../src/client/record/operation.ts';
 import type { Site } from '../../../src/features/upgrade/journal.ts';
 import { type TextFacts, textFactsSql } from '../../../src/features/upgrade/check/text-support.ts';
-import { affectedIn, type TextChanges } from '../../../src/postgres/collations/affected.ts';
+import { affectedIn, type TextChanges } from '../../../src/postgres/jobs/collations/affected.ts';
 import { IndexRebuild } from '../../../src/features/upgrade/indexes/rebuild.ts';
 import { LoneServer, smallDisk, withQuery } from '../../support/lone-server.ts';
 import { lacksVersion } from '../../support/major-upgrade.ts';

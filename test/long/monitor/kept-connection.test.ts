@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { KeptConnection } from '../../../src/features/host/kept-connection.ts';
 import { until } from '../../../src/local/wait.ts';
-import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { localPlace } from '../../../src/postgres/access/sql/sql-places.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { realClock } from '../../support/real-clock.ts';

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { libraryErrors } from '../../../src/features/health/facts/libraries.ts';
 import { sqlOn } from '../../../src/features/host/run-sql.ts';
 import { until } from '../../../src/local/wait.ts';
-import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { localPlace } from '../../../src/postgres/access/sql/sql-places.ts';
 import { PostgresBench, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf, describeVersions } from '../../support/postgres-versions.ts';
 

@@ -12,8 +12,8 @@ import { collectStats, serverOf } from '../../../src/features/monitor/stats/coll
 import { tableNotes } from '../../../src/features/monitor/stats/notes.ts';
 import { createStatementsExtension } from '../../../src/features/monitor/stats/statements.ts';
 import { until } from '../../../src/local/wait.ts';
-import { withConnection } from '../../../src/postgres/sql/sql-connection.ts';
-import { STATUS_QUERY } from '../../../src/postgres/status/status-query.ts';
+import { withConnection } from '../../../src/postgres/access/sql/sql-connection.ts';
+import { STATUS_QUERY } from '../../../src/postgres/observe/status/status-query.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { LoneServer } from '../../support/lone-server.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';

@@ -7,8 +7,8 @@ import { postgresFacts } from '../../../src/features/health/facts/postgres-facts
 import { collectStats, serverOf } from '../../../src/features/monitor/stats/collect-stats.ts';
 import { createStatementsExtension } from '../../../src/features/monitor/stats/statements.ts';
 import { until } from '../../../src/local/wait.ts';
-import { withConnection } from '../../../src/postgres/sql/sql-connection.ts';
-import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { withConnection } from '../../../src/postgres/access/sql/sql-connection.ts';
+import { localPlace } from '../../../src/postgres/access/sql/sql-places.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf, describeVersions, SUPPORTED_VERSIONS } from '../../support/postgres-versions.ts';

@@ -3,10 +3,10 @@ import { createHash } from 'node:crypto';
 import { appendFileSync, existsSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { backlogFacts } from '../../../src/features/health/facts/archive-backlog.ts';
-import { readyFiles } from '../../../src/postgres/wal/archive-ready.ts';
-import { BACKLOG_DIR } from '../../../src/postgres/wal/backlog-record.ts';
+import { readyFiles } from '../../../src/postgres/jobs/archiving/archive-ready.ts';
+import { BACKLOG_DIR } from '../../../src/postgres/access/wal/backlog-record.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
-import { BacklogArchiver } from '../../../src/postgres/wal/backlog-archiver.ts';
+import { BacklogArchiver } from '../../../src/postgres/jobs/archiving/backlog-archiver.ts';
 import { volumeOf } from '../../../src/system/disk-space.ts';
 import { DEBIAN_BIN_DIR, DEBIAN_MAJOR } from '../../../src/local/cluster/product.ts';
 

@@ -16,7 +16,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
-import { removeAside } from '../../../src/postgres/data/linked-directories.ts';
+import { removeAside } from '../../../src/postgres/access/data/linked-directories.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 

@@ -4,8 +4,8 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { controlDataFromText } from '../../../src/postgres/data/control-data.ts';
-import { decodeControlFile } from '../../../src/postgres/data/control-file.ts';
+import { controlDataFromText } from '../../../src/postgres/access/formats/control-data.ts';
+import { decodeControlFile } from '../../../src/postgres/access/formats/control-file.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 
 const SETTINGS = `listen_addresses = ''

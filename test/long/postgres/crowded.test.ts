@@ -1,6 +1,6 @@
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { ServerProbe } from '../../../src/postgres/health/server-probe.ts';
-import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { ServerProbe } from '../../../src/postgres/observe/health/server-probe.ts';
+import { localPlace } from '../../../src/postgres/access/sql/sql-places.ts';
 import { PostgresBench, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually, realClock } from '../../support/real-clock.ts';
 

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { isAlive } from '../../../src/system/process-table.ts';
-import { receiverProcesses } from '../../../src/postgres/status/receiver-process.ts';
+import { receiverProcesses } from '../../../src/postgres/access/processes/receiver-process.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually, sleep } from '../../support/real-clock.ts';
 

@@ -2,7 +2,7 @@ import { readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { unknown } from '../../../src/core/model/seen.ts';
-import { findBinaries } from '../../../src/postgres/control/binaries.ts';
+import { findBinaries } from '../../../src/postgres/access/programs/binaries.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { LocalServer } from '../../../src/postgres/local-server.ts';
 import { isAlive } from '../../../src/system/process-table.ts';

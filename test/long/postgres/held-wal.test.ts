@@ -4,11 +4,11 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { lsn, LSN_ZERO } from '../../../src/core/model/lsn.ts';
 import { judgeDivergence, localEndOf } from '../../../src/core/recovery/divergence.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
-import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
-import { StandbyTimeline } from '../../../src/postgres/status/standby-timeline.ts';
-import { segmentName } from '../../../src/postgres/wal/wal-segments.ts';
-import { type StatusAnswer, statusAnswerFromText } from '../../../src/postgres/status/status-answer.ts';
-import { STATUS_QUERY } from '../../../src/postgres/status/status-query.ts';
+import { localPlace } from '../../../src/postgres/access/sql/sql-places.ts';
+import { StandbyTimeline } from '../../../src/postgres/observe/status/standby-timeline.ts';
+import { segmentName } from '../../../src/postgres/access/formats/wal-segments.ts';
+import { type StatusAnswer, statusAnswerFromText } from '../../../src/postgres/observe/status/status-answer.ts';
+import { STATUS_QUERY } from '../../../src/postgres/observe/status/status-query.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually, realClock } from '../../support/real-clock.ts';
 

@@ -1,7 +1,7 @@
 // standby_cluster.host may list every member of the remote cluster.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { withConnection } from '../../../src/postgres/sql/sql-connection.ts';
-import { replicationPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { withConnection } from '../../../src/postgres/access/sql/sql-connection.ts';
+import { replicationPlace } from '../../../src/postgres/access/sql/sql-places.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { realClock } from '../../support/real-clock.ts';

@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { sqlOn } from '../../../src/features/host/run-sql.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
-import { sessionOptions } from '../../../src/postgres/sql/session-settings.ts';
-import { literal } from '../../../src/postgres/sql/sql-connection.ts';
-import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { sessionOptions } from '../../../src/postgres/access/sql/session-settings.ts';
+import { literal } from '../../../src/postgres/access/sql/sql-connection.ts';
+import { localPlace } from '../../../src/postgres/access/sql/sql-places.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf, describeVersions } from '../../support/postgres-versions.ts';
 

@@ -1,6 +1,6 @@
 // Stretches a small recovery to a minute, by letting it replay one WAL segment every few seconds.
 import { expect, onTestFinished, test } from 'vitest';
-import { signal } from '../../../src/postgres/control/kill-server.ts';
+import { signal } from '../../../src/postgres/access/processes/kill-server.ts';
 import { allProcesses, isAlive, type ProcessStat, title, workingDirectory } from '../../../src/system/process-table.ts';
 import { ownCluster, startPair } from '../../support/cluster-fixtures.ts';
 import { decides } from '../../support/decisions.ts';

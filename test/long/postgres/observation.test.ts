@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { holdWriters } from '../../support/hold-writers.ts';
 import { LSN_ZERO, lsnFromText } from '../../../src/core/model/lsn.ts';
 import { LocalServer } from '../../../src/postgres/local-server.ts';
-import { Postmaster } from '../../../src/postgres/control/postmaster.ts';
+import { Postmaster } from '../../../src/postgres/access/programs/postmaster.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually, sleep } from '../../support/real-clock.ts';
 

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { DivergenceCause } from '../../../src/core/model/divergence-record.ts';
 import { loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
-import { nameInStateDir } from '../../../src/postgres/data/relocate.ts';
-import { markUnfinished } from '../../../src/postgres/data/unfinished-mark.ts';
+import { nameInStateDir } from '../../../src/postgres/access/data/relocate.ts';
+import { markUnfinished } from '../../../src/postgres/access/data/unfinished-mark.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 

@@ -11,7 +11,7 @@ function member() {
   const bench = new PostgresBench();
   onTestFinished(() => bench.close());
   const options = { dataDir: bench.directory('data'), stateDir: bench.directory('state') };
-  const script = `import { saveOwnFiles } from ${built('postgres/conf/own-files')};
+  const script = `import { saveOwnFiles } from ${built('postgres/jobs/directories/own-files')};
     import { deadlineIn } from ${built('system/deadline')};
     import { PROCESS_CLOCK } from ${built('system/process-clock')};
     await saveOwnFiles({ options: ${JSON.stringify(options)}, deadline: deadlineIn(PROCESS_CLOCK, 20000) });`;

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
-import { PLACEHOLDER } from '../../../src/postgres/wal/history-file.ts';
+import { PLACEHOLDER } from '../../../src/postgres/access/formats/history-file.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually, sleep } from '../../support/real-clock.ts';
 import { SECOND_PRIMARY } from '../../support/violations.ts';

@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { type Lsn, LSN_ZERO, lsnFromText } from '../../../src/core/model/lsn.ts';
-import { segmentName } from '../../../src/postgres/wal/wal-segments.ts';
+import { segmentName } from '../../../src/postgres/access/formats/wal-segments.ts';
 import { lacksRecord } from '../../../src/core/election/wal-evidence.ts';
 
 const SEGMENT = 16n * 1024n * 1024n;

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { NO_SERVER_HEALTH } from '../../../src/core/model/health.ts';
-import { withStream } from '../../../src/postgres/status/receiver-process.ts';
+import { withStream } from '../../../src/postgres/access/processes/receiver-process.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 
 const receivesWal = async (member: PostgresMember) =>

@@ -6,7 +6,7 @@ import type { Job } from '../../../src/core/model/job.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { TcpProxy } from '../../../lab/network/tcp-proxy.ts';
-import { withHint } from '../../../src/postgres/problems.ts';
+import { withHint } from '../../../src/postgres/access/base/problems.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 

@@ -4,8 +4,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { DEBIAN_BIN_DIR } from '../../../src/local/cluster/product.ts';
 import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
-import { finishRestore } from '../../../src/postgres/conf/pending-restore.ts';
-import { joinTimeline } from '../../../src/postgres/wal/join-timeline.ts';
+import { finishRestore } from '../../../src/postgres/access/conf/pending-restore.ts';
+import { joinTimeline } from '../../../src/postgres/access/wal/join-timeline.ts';
 import { PostgresBench, SETTINGS } from '../../support/postgres-member.ts';
 
 const SOON = { timeout: 20_000 };

@@ -3,14 +3,14 @@ import { appendFileSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import type { StopPatience } from '../../../src/core/model/job.ts';
-import { signal } from '../../../src/postgres/control/kill-server.ts';
+import { signal } from '../../../src/postgres/access/processes/kill-server.ts';
 import { bytesWritten } from '../../../src/system/process-table.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually, realClock } from '../../support/real-clock.ts';
 import { isWorkAdvancing } from '../../../src/core/model/long-work.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { runProgram } from '../../../src/system/run-program.ts';
-import { binDirCandidates } from '../../../src/postgres/control/binaries.ts';
+import { binDirCandidates } from '../../../src/postgres/access/programs/binaries.ts';
 
 const bench = new PostgresBench();
 afterAll(() => bench.close());

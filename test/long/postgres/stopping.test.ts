@@ -16,7 +16,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { processesIn, signalPid } from '../../../src/local/process/processes.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
-import { endArchivingAtExit } from '../../../src/postgres/wal/last-archiving.ts';
+import { endArchivingAtExit } from '../../../src/postgres/jobs/archiving/last-archiving.ts';
 import { allProcesses, childrenOf, title } from '../../../src/system/process-table.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';

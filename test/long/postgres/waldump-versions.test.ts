@@ -5,11 +5,11 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { lsn, type Lsn, lsnFromText } from '../../../src/core/model/lsn.ts';
 import { MAJOR_VERSIONS } from '../../../src/core/model/major-versions.ts';
 import type { ReadableWal } from '../../../src/core/model/wal-report.ts';
-import { summarize, WalSummary } from '../../../src/postgres/rewind/wal-summary.ts';
-import { isInsideRecord, readableWal } from '../../../src/postgres/wal/readable-wal.ts';
-import type { WalScan } from '../../../src/postgres/wal/segment-run.ts';
-import { PAGE_BYTES, roundDown, segmentName, segmentSize } from '../../../src/postgres/wal/wal-segments.ts';
-import { type Waldump, waldumpOf } from '../../../src/postgres/wal/waldump.ts';
+import { summarize, WalSummary } from '../../../src/postgres/jobs/rewind/wal-summary.ts';
+import { isInsideRecord, readableWal } from '../../../src/postgres/access/wal/readable-wal.ts';
+import type { WalScan } from '../../../src/postgres/access/formats/segment-run.ts';
+import { PAGE_BYTES, roundDown, segmentName, segmentSize } from '../../../src/postgres/access/formats/wal-segments.ts';
+import { type Waldump, waldumpOf } from '../../../src/postgres/access/wal/waldump.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { sqlOn } from '../../../src/features/host/run-sql.ts';
 import { repairProbe } from '../../../src/features/probe/repair.ts';
-import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { localPlace } from '../../../src/postgres/access/sql/sql-places.ts';
 import { PostgresBench } from '../../support/postgres-member.ts';
 
 test('a repair that finds nothing wrong writes nothing', async () => {

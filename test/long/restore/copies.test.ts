@@ -2,7 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { Redacted } from '../../../src/core/model/redacted.ts';
-import { isVerifierOf } from '../../../src/postgres/sql/password-verifier.ts';
+import { isVerifierOf } from '../../../src/postgres/access/sql/password-verifier.ts';
 import { TargetMissed } from '../../../src/features/restore/copy/recover.ts';
 import type { Host } from '../../../src/features/copies/host.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { sqlOn } from '../../../src/features/host/run-sql.ts';
 import { passwordStatements, readPasswords } from '../../../src/features/restore/run/passwords.ts';
 import { until } from '../../../src/local/wait.ts';
-import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { localPlace } from '../../../src/postgres/access/sql/sql-places.ts';
 import { leaderKey, member, view } from '../../support/core-builders.ts';
 import { PostgresBench, type PostgresMember } from '../../support/postgres-member.ts';
 

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { AUTH_FUNCTION_SQL, authRoleSql, CAN_LOOK_UP } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
 import { NewDatabases } from '../../../src/features/routing/pgbouncer/new-databases.ts';
 import { sqlOn } from '../../../src/features/host/run-sql.ts';
-import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { localPlace } from '../../../src/postgres/access/sql/sql-places.ts';
 import { PostgresBench } from '../../support/postgres-member.ts';
 
 async function start() {

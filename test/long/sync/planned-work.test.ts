@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { currentRevision, keyHistory } from '../../../lab/etcd/queries.ts';
 import { decodeSync } from '../../../src/core/layout/sync-key.ts';
-import { UPDATE_MARKER } from '../../../src/postgres/fitness/update-marker.ts';
+import { UPDATE_MARKER } from '../../../src/postgres/observe/fitness/update-marker.ts';
 import { MARK_UPDATE } from '../../../src/setup/update/turn.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { PROCESS_CLOCK } from '../../../src/system/process-clock.ts';

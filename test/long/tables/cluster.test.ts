@@ -1,7 +1,7 @@
 // Slow trouble, advice and the analysis after a switchover, as an operator sees them.
 import { afterAll, expect, test } from 'vitest';
 import type { Advice } from '../../../src/features/tables/api.ts';
-import { readCrashes } from '../../../src/postgres/crashes/crash-record.ts';
+import { readCrashes } from '../../../src/postgres/observe/health/crash-record.ts';
 import { quickAlerts } from '../../support/alert-cluster.ts';
 import { LONG_LEASE, shareCluster, START_MS_MAX } from '../../support/cluster-fixtures.ts';
 import { Doctor } from '../../support/doctor.ts';

@@ -11,7 +11,7 @@ import { AnalyzePass } from '../../../src/features/tables/analyze/pass.ts';
 import { dueTables } from '../../../src/features/tables/analyze/session.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
 import { until } from '../../../src/local/wait.ts';
-import { localPlace } from '../../../src/postgres/sql/sql-places.ts';
+import { localPlace } from '../../../src/postgres/access/sql/sql-places.ts';
 import { crashBreaker } from '../../support/crash-breaker.ts';
 import { inSchema, snapshotAfter } from '../../support/health-cases.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';

@@ -1,7 +1,7 @@
 // The limiter and the real prlimit, with a stand-in for the postmaster.
 import { execFileSync, spawn } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
-import { MemoryLimiter } from '../../../src/postgres/control/memory-limiter.ts';
+import { MemoryLimiter } from '../../../src/postgres/jobs/server/memory-limiter.ts';
 import { dataLimit, readProcess } from '../../../src/system/process-table.ts';
 import { realClock } from '../../support/real-clock.ts';
 

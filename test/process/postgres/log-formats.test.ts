@@ -2,7 +2,7 @@ import { appendFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { TroubleReader } from '../../../src/postgres/diagnosis/server-trouble.ts';
+import { TroubleReader } from '../../../src/postgres/observe/health/server-trouble.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { realClock } from '../../support/real-clock.ts';
 

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { isReceiverTitle } from '../../../src/postgres/status/receiver-process.ts';
+import { isReceiverTitle } from '../../../src/postgres/access/processes/receiver-process.ts';
 import {
   allProcesses,
   isAlive,

@@ -1,13 +1,13 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { majorVersionFromText } from '../../../src/postgres/control/binaries.ts';
+import { majorVersionFromText } from '../../../src/postgres/access/programs/binaries.ts';
 import { toolEnvironment, userEnvironment } from '../../../src/system/child-environment.ts';
-import { serverEnvironment } from '../../../src/postgres/control/server-environment.ts';
+import { serverEnvironment } from '../../../src/postgres/access/programs/server-environment.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { asAccount } from '../../../src/system/as-account.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
-import { percentFromText } from '../../../src/postgres/clone/clone.ts';
+import { percentFromText } from '../../../src/postgres/jobs/bootstrap/clone.ts';
 import { fileTime } from '../../../src/system/file-time.ts';
-import { runHook } from '../../../src/postgres/jobs/hook.ts';
+import { runHook } from '../../../src/postgres/jobs/context/hook.ts';
 import { title } from '../../../src/system/process-table.ts';
 import { programFailure, runProgram } from '../../../src/system/run-program.ts';
 import { eventually, realClock } from '../../support/real-clock.ts';

@@ -2,7 +2,7 @@
 import { chownSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
-import { findMemberBinaries } from '../../../src/postgres/control/binaries.ts';
+import { findMemberBinaries } from '../../../src/postgres/access/programs/binaries.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { PROCESS_CLOCK } from '../../../src/system/process-clock.ts';
 import { writeUpgradeFile } from '../../../src/system/upgrade-file.ts';

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { withStallWatch } from '../../../src/features/restore/copy/stall-watch.ts';
-import { writerMark } from '../../../src/postgres/clone/copy-programs.ts';
+import { writerMark } from '../../../src/postgres/jobs/context/copy-programs.ts';
 import { FakeClock } from '../../support/runtime-ports.ts';
 
 test('an extraction may be slow, but is ended after ten minutes without data', async () => {

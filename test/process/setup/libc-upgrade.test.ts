@@ -3,8 +3,8 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { run } from '../../../src/local/process/run.ts';
-import { collationRecordPath, writeCollationRecord } from '../../../src/postgres/collations/collation-record.ts';
-import type { PostgresOptions } from '../../../src/postgres/options.ts';
+import { collationRecordPath, writeCollationRecord } from '../../../src/postgres/jobs/collations/collation-record.ts';
+import type { PostgresOptions } from '../../../src/postgres/access/base/options.ts';
 import { shellFile } from '../../../src/system/shell-file.ts';
 import { scratchDirectory } from '../../support/restores.ts';
 

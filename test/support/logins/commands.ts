@@ -4,7 +4,7 @@ import type { AccessChange } from '../../../src/features/admin/roles/change.ts';
 import type { DumpRestoreRequest } from '../../../src/features/dump/request.ts';
 import { startImport } from '../../../src/features/import/start.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
-import { scramVerifier } from '../../../src/postgres/sql/password-verifier.ts';
+import { scramVerifier } from '../../../src/postgres/access/sql/password-verifier.ts';
 import { DUMP_ERRORS } from '../../../src/errors/features/dump.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
 import { requestFor, startHosted, targetOn } from '../imports.ts';

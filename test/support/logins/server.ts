@@ -6,7 +6,7 @@ import type { Grant } from '../../../src/features/admin/roles/plan-user.ts';
 import { createDump } from '../../../src/features/dump/create.ts';
 import { checkedRestore, type DumpRestoreRequest } from '../../../src/features/dump/request.ts';
 import { restoreDump } from '../../../src/features/dump/restore.ts';
-import { scramVerifier } from '../../../src/postgres/sql/password-verifier.ts';
+import { scramVerifier } from '../../../src/postgres/access/sql/password-verifier.ts';
 import { LoneServer, TASK, valueAt, withQuery } from '../lone-server.ts';
 
 const RULES = 'local all postgres trust\nlocal all all scram-sha-256\nhost all all 127.0.0.1/32 scram-sha-256\n';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkPassword, isVerifierOf, scramVerifier } from '../../../src/postgres/sql/password-verifier.ts';
+import { checkPassword, isVerifierOf, scramVerifier } from '../../../src/postgres/access/sql/password-verifier.ts';
 import { withScalar } from '../../../src/features/admin/secrets/password-edits.ts';
 import { choosePasswords, rolesToRotate } from '../../../src/features/admin/secrets/new-passwords.ts';
 

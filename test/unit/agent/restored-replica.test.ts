@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { isRestoredLikeLeader } from '../../../src/agent/restored-replica.ts';
-import { assertNoPendingRestore, finishRestore } from '../../../src/postgres/conf/pending-restore.ts';
+import { assertNoPendingRestore, finishRestore } from '../../../src/postgres/access/conf/pending-restore.ts';
 import { at, control, leaderKey, member, view } from '../../support/core-builders.ts';
 
 const local = control({ state: 'shut down in recovery', minRecoveryEndTimeline: 1, minRecoveryEndLsn: at(5000) });

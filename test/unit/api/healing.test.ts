@@ -9,8 +9,13 @@ import type { DivergenceRecord } from '../../../src/core/model/divergence-record
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { API_ERRORS } from '../../../src/errors/api.ts';
 import type { RequestOutcome } from '../../../src/ports/runtime-api.ts';
-import { discardRecord, readRecords, walDirOf, writeRecord } from '../../../src/postgres/rewind/divergence-archive.ts';
-import type { PostgresOptions } from '../../../src/postgres/options.ts';
+import {
+  discardRecord,
+  readRecords,
+  walDirOf,
+  writeRecord,
+} from '../../../src/postgres/jobs/directories/divergence-archive.ts';
+import type { PostgresOptions } from '../../../src/postgres/access/base/options.ts';
 import { realClock } from '../../support/real-clock.ts';
 import { configApi, FakeDesk } from './fake-runtime.ts';
 import { aPrimary, aSnapshot, aView, HELD, TWO } from './snapshots.ts';

@@ -2,7 +2,7 @@ import { lsn } from '../../../src/core/model/lsn.ts';
 import { directoryOf, stretchesOf } from '../../../src/features/repository/archive-index.ts';
 import type { Catalog } from '../../../src/features/repository/coverage.ts';
 import type { Backup } from '../../../src/features/repository/pgbackrest/info.ts';
-import { segmentName } from '../../../src/postgres/wal/wal-segments.ts';
+import { segmentName } from '../../../src/postgres/access/formats/wal-segments.ts';
 
 export const SEGMENT_BYTES = 16n << 20n;
 

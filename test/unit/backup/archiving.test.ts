@@ -2,8 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { withArchiving } from '../../../src/postgres/conf/archiving.ts';
-import type { PostgresOptions } from '../../../src/postgres/options.ts';
+import { withArchiving } from '../../../src/postgres/access/conf/archiving.ts';
+import type { PostgresOptions } from '../../../src/postgres/access/base/options.ts';
 
 const COMMANDS = { archive_command: 'push', restore_command: 'get' };
 const ALL = { ...COMMANDS, archive_mode: 'on', archive_timeout: '60s' };

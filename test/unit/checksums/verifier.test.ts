@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ChecksumRecord } from '../../../src/features/checksums/record.ts';
 import { TURN, Verifier } from '../../../src/features/checksums/verifier.ts';
-import { knownDamage } from '../../../src/postgres/health/known-damage.ts';
+import { knownDamage } from '../../../src/postgres/observe/health/known-damage.ts';
 import { overwrite, PAGE_BYTES } from '../../support/overwrite.ts';
 
 const MB = 2 ** 20;

@@ -15,8 +15,8 @@ import { fencedHosts } from '../../../src/features/health/facts/fenced-hosts.ts'
 import { ArchiveScanner } from '../../../src/features/repository/archive-scanner.ts';
 import type { Contents } from '../../../src/features/repository/coverage.ts';
 import { MANIFEST } from '../../../src/features/upgrade/transfer/manifest.ts';
-import { readCrashes } from '../../../src/postgres/crashes/crash-record.ts';
-import { readVolumes } from '../../../src/postgres/fitness/volume-record.ts';
+import { readCrashes } from '../../../src/postgres/observe/health/crash-record.ts';
+import { readVolumes } from '../../../src/postgres/observe/fitness/volume-record.ts';
 import type { ObservedHost } from '../../../src/setup/observe/facts.ts';
 import { recordOn } from '../../../src/setup/observe/recovery-record.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';

@@ -9,7 +9,7 @@ import { decodeFailover } from '../../../src/core/layout/failover-key.ts';
 import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
 import { decodeSlotRecord } from '../../../src/core/layout/slots-key.ts';
 import { CHECKSUM_RECORD } from '../../../src/features/checksums/record.ts';
-import { readCollationRecord } from '../../../src/postgres/collations/collation-record.ts';
+import { readCollationRecord } from '../../../src/postgres/jobs/collations/collation-record.ts';
 import { reconcileSecrets } from '../../../src/setup/credentials/history.ts';
 import { secretsReplacementIn } from '../../../src/setup/credentials/secrets-replacement.ts';
 import { specOf } from '../setup/fixtures.ts';

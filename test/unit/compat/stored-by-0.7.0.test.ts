@@ -10,11 +10,11 @@ import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.
 import { readRecord } from '../../../src/features/restore/records.ts';
 import { passwordStatements } from '../../../src/features/restore/run/passwords.ts';
 import { registeredProxies, type RoutingKeys } from '../../../src/features/routing/records.ts';
-import { readCollationRecord } from '../../../src/postgres/collations/collation-record.ts';
-import { readCrashes } from '../../../src/postgres/crashes/crash-record.ts';
-import { UpdateMarkerWatch } from '../../../src/postgres/fitness/update-marker.ts';
-import { directoryId } from '../../../src/postgres/health/checksum-failures.ts';
-import { knownDamage } from '../../../src/postgres/health/known-damage.ts';
+import { readCollationRecord } from '../../../src/postgres/jobs/collations/collation-record.ts';
+import { readCrashes } from '../../../src/postgres/observe/health/crash-record.ts';
+import { UpdateMarkerWatch } from '../../../src/postgres/observe/fitness/update-marker.ts';
+import { directoryId } from '../../../src/postgres/observe/health/checksum-failures.ts';
+import { knownDamage } from '../../../src/postgres/observe/health/known-damage.ts';
 import { readSecrets } from '../../../src/setup/credentials/directory.ts';
 import { newerOnHosts } from '../../../src/setup/credentials/revisions.ts';
 import { loadSecrets, readCopies } from '../../../src/setup/credentials/store.ts';

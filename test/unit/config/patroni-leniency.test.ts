@@ -4,7 +4,7 @@ import { requireBootstrapSection } from '../../../src/agent/prepare.ts';
 import { formatFinding } from '../../../src/config/finding.ts';
 import { serverParameters } from '../../../src/core/settings/server-parameters.ts';
 import { printedRows, cell } from '../../../src/ctl/output/print-rows.ts';
-import { confLine, settingIn } from '../../../src/postgres/conf/postgresql-conf.ts';
+import { confLine, settingIn } from '../../../src/postgres/access/conf/postgresql-conf.ts';
 import { decodeOver } from './written-config.ts';
 
 test.each([

@@ -11,9 +11,9 @@ import { NO_HEALTH, NO_SERVER_HEALTH, type SessionFault } from '../../../src/cor
 import type { LocalPostgres } from '../../../src/core/model/local-postgres.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
 import { chosenStandbys, planSync } from '../../../src/core/sync/plan-sync.ts';
-import { sessionFaultOf } from '../../../src/postgres/fitness/session-fault.ts';
-import { TablespaceProbe } from '../../../src/postgres/fitness/tablespace-probe.ts';
-import { SqlFailure } from '../../../src/postgres/sql/sql-connection.ts';
+import { sessionFaultOf } from '../../../src/postgres/access/sql/session-fault.ts';
+import { TablespaceProbe } from '../../../src/postgres/observe/fitness/tablespace-probe.ts';
+import { SqlFailure } from '../../../src/postgres/access/base/sql-failure.ts';
 import {
   at,
   configKey,

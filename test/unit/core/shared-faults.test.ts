@@ -16,10 +16,10 @@ import type { Observation } from '../../../src/core/model/observation.ts';
 import type { Decision } from '../../../src/core/model/plan.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
 import type { CheckKind } from '../../../src/core/model/successor-check.ts';
-import { troubleFrom } from '../../../src/postgres/diagnosis/server-trouble.ts';
-import { isRejection } from '../../../src/postgres/fitness/session-fault.ts';
-import { lockHolder } from '../../../src/postgres/health/lock-table.ts';
-import { SqlFailure } from '../../../src/postgres/sql/sql-connection.ts';
+import { troubleFrom } from '../../../src/postgres/observe/health/server-trouble.ts';
+import { isRejection } from '../../../src/postgres/access/sql/session-fault.ts';
+import { lockHolder } from '../../../src/postgres/observe/health/lock-table.ts';
+import { SqlFailure } from '../../../src/postgres/access/base/sql-failure.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import {
   at,

@@ -8,7 +8,7 @@ import { StatementCounter } from '../../../src/features/history/record/statement
 import { storedText } from '../../../src/features/history/record/stored-text.ts';
 import { Variants } from '../../../src/features/history/record/variants.ts';
 import { shapeOf } from '../../../src/features/history/shape.ts';
-import { messagesIn } from '../../../src/postgres/diagnosis/log-messages.ts';
+import { messagesIn } from '../../../src/postgres/access/logs/log-messages.ts';
 import { queryUsage } from '../../support/mock-history.ts';
 
 test.each([

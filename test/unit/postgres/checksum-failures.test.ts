@@ -2,8 +2,11 @@ import { mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { DamageWatch } from '../../../src/postgres/fitness/damage-watch.ts';
-import { type DamagedDatabase, recordChecksumFailures } from '../../../src/postgres/health/checksum-failures.ts';
+import { DamageWatch } from '../../../src/postgres/observe/fitness/damage-watch.ts';
+import {
+  type DamagedDatabase,
+  recordChecksumFailures,
+} from '../../../src/postgres/observe/health/checksum-failures.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 let dir: string;

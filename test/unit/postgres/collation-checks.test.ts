@@ -2,8 +2,8 @@
 import { expect, test, vi } from 'vitest';
 import type { StandbyStatus } from '../../../src/core/model/local-postgres.ts';
 import { known } from '../../../src/core/model/seen.ts';
-import { PromotionCheck } from '../../../src/postgres/collations/promotion-check.ts';
-import { assertWalRoom, walGrowth } from '../../../src/postgres/collations/wal-room.ts';
+import { PromotionCheck } from '../../../src/postgres/jobs/collations/promotion-check.ts';
+import { assertWalRoom, walGrowth } from '../../../src/postgres/jobs/collations/wal-room.ts';
 import { at, standby } from '../../support/core-builders.ts';
 
 const USUAL = { heldBytes: 4, usualBytes: 10, slot: null, slotLimitBytes: -1, isArchiveFailing: false };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { conninfo, conninfoPairs, upstreamFromConninfo } from '../../../src/postgres/sql/conninfo.ts';
-import { pgpassText } from '../../../src/postgres/conf/pgpass.ts';
+import { conninfo, conninfoPairs, upstreamFromConninfo } from '../../../src/postgres/access/sql/conninfo.ts';
+import { pgpassText } from '../../../src/postgres/access/conf/pgpass.ts';
 
 test('special characters are escaped and parsed back', () => {
   const text = conninfo({

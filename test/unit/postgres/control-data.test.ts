@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { lsnToText } from '../../../src/core/model/lsn.ts';
-import { controlDataFromText } from '../../../src/postgres/data/control-data.ts';
+import { controlDataFromText } from '../../../src/postgres/access/formats/control-data.ts';
 
 const TEXT = `pg_control version number:            1300
 Database system identifier:           7711573923518574256

@@ -2,8 +2,8 @@ import { appendFile, copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { readCrashes } from '../../../src/postgres/crashes/crash-record.ts';
-import { CrashWatch } from '../../../src/postgres/crashes/crash-watch.ts';
+import { readCrashes } from '../../../src/postgres/observe/health/crash-record.ts';
+import { CrashWatch } from '../../../src/postgres/observe/health/crash-watch.ts';
 
 const KILLED = 'server process (PID 7) was terminated by signal 9: Killed';
 

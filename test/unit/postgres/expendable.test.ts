@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isExpendable } from '../../../src/postgres/rewind/expendable.ts';
+import { isExpendable } from '../../../src/postgres/jobs/directories/expendable.ts';
 
 const SEGMENT_BYTES = 16 * 1024 * 1024;
 const segment = (timeline: number, number: number): string => `0000000${timeline}000000000000000${number}`;

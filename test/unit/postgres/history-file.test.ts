@@ -1,8 +1,13 @@
 import { expect, test } from 'vitest';
 import { LSN_ZERO, lsnFromText, type Lsn } from '../../../src/core/model/lsn.ts';
-import { beginOf, historyFileName, historyFromText, PLACEHOLDER } from '../../../src/postgres/wal/history-file.ts';
-import { forkOf } from '../../../src/postgres/rewind/record-divergence.ts';
-import { segmentName } from '../../../src/postgres/wal/wal-segments.ts';
+import {
+  beginOf,
+  historyFileName,
+  historyFromText,
+  PLACEHOLDER,
+} from '../../../src/postgres/access/formats/history-file.ts';
+import { forkOf } from '../../../src/postgres/jobs/rewind/record-divergence.ts';
+import { segmentName } from '../../../src/postgres/access/formats/wal-segments.ts';
 
 const at = (text: string): Lsn => lsnFromText(text) ?? LSN_ZERO;
 const rows = (...ends: readonly (readonly [number, string])[]) =>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lockedOut } from '../../../src/postgres/trial/locked-out.ts';
+import { lockedOut } from '../../../src/postgres/jobs/trial/locked-out.ts';
 
 const WHO = {
   localHost: 'localhost',

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { ConfigurationFiles } from '../../../src/postgres/conf/configuration-files.ts';
-import type { PostgresOptions } from '../../../src/postgres/options.ts';
+import { ConfigurationFiles } from '../../../src/postgres/access/conf/configuration-files.ts';
+import type { PostgresOptions } from '../../../src/postgres/access/base/options.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 const SETTINGS = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };

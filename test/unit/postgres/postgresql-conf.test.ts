@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
-import { confLine, confText, recoveryLinesOf, withoutSettings } from '../../../src/postgres/conf/postgresql-conf.ts';
+import {
+  confLine,
+  confText,
+  recoveryLinesOf,
+  withoutSettings,
+} from '../../../src/postgres/access/conf/postgresql-conf.ts';
 
 const conf = {
   include: 'postgresql.base.conf',

@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { RebuildAttempts } from '../../../src/postgres/collations/rebuild-attempts.ts';
-import { RebuildCrashes } from '../../../src/postgres/collations/rebuild-crashes.ts';
-import { addCrashes } from '../../../src/postgres/crashes/crash-record.ts';
-import type { Findings } from '../../../src/postgres/fitness/compatibility-watch.ts';
-import type { PostgresOptions } from '../../../src/postgres/options.ts';
-import { SqlFailure } from '../../../src/postgres/sql/sql-connection.ts';
+import { RebuildAttempts } from '../../../src/postgres/jobs/collations/rebuild-attempts.ts';
+import { RebuildCrashes } from '../../../src/postgres/jobs/collations/rebuild-crashes.ts';
+import { addCrashes } from '../../../src/postgres/observe/health/crash-record.ts';
+import type { Findings } from '../../../src/postgres/observe/fitness/compatibility-watch.ts';
+import type { PostgresOptions } from '../../../src/postgres/access/base/options.ts';
+import { SqlFailure } from '../../../src/postgres/access/base/sql-failure.ts';
 
 test('a failing rebuild slows down to one attempt in two minutes, until the server restarts', async () => {
   let second = 0;

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
-import { planRecovery } from '../../../src/postgres/bootstrap/recovery-plan.ts';
+import { planRecovery } from '../../../src/postgres/jobs/bootstrap/recovery-plan.ts';
 import {
   assertRecoverable,
   checkTargetsBeforeWrite,
   recoveryFiles,
-} from '../../../src/postgres/conf/pending-restore.ts';
+} from '../../../src/postgres/access/conf/pending-restore.ts';
 
 type Files = Readonly<Record<string, string>>;
 

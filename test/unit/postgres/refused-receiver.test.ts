@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ServerTroubleKind } from '../../../src/core/model/healing.ts';
 import { seen } from '../../../src/core/model/seen.ts';
-import { RefusedReceiver } from '../../../src/postgres/diagnosis/refused-receiver.ts';
+import { RefusedReceiver } from '../../../src/postgres/observe/health/refused-receiver.ts';
 import { standbyStatus } from '../../support/core-builders.ts';
 import { realClock } from '../../support/real-clock.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { retransmissionsIn } from '../../../src/postgres/health/retransmissions.ts';
+import { retransmissionsIn } from '../../../src/postgres/observe/status/retransmissions.ts';
 
 const TABLE = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
    0: 01004D0A:1538 02004D0A:C001 01 00000810:00000000 01:00000140 0000000A   104        0 1

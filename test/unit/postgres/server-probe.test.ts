@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { ServerProbe } from '../../../src/postgres/health/server-probe.ts';
+import { ServerProbe } from '../../../src/postgres/observe/health/server-probe.ts';
 import { readProcess } from '../../../src/system/process-table.ts';
 import { eventually, realClock } from '../../support/real-clock.ts';
 

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { deadlineIn } from '../../../src/system/deadline.ts';
-import { programOn } from '../../../src/postgres/control/left-overs.ts';
-import { troubleFrom, TroubleReader } from '../../../src/postgres/diagnosis/server-trouble.ts';
-import { messagesIn } from '../../../src/postgres/diagnosis/log-messages.ts';
-import { endOf } from '../../../src/postgres/wal/wal-segments.ts';
-import { WalSummary } from '../../../src/postgres/rewind/wal-summary.ts';
+import { programOn } from '../../../src/postgres/access/processes/left-overs.ts';
+import { troubleFrom, TroubleReader } from '../../../src/postgres/observe/health/server-trouble.ts';
+import { messagesIn } from '../../../src/postgres/access/logs/log-messages.ts';
+import { endOf } from '../../../src/postgres/access/formats/wal-segments.ts';
+import { WalSummary } from '../../../src/postgres/jobs/rewind/wal-summary.ts';
 import { realClock } from '../../support/real-clock.ts';
 
 const stamp = '2026-11-26 04:10:00.123 UTC [4711] ';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { sessionMemoryBytes, sessionMemoryLimitFrom } from '../../../src/core/settings/session-memory.ts';
-import { childFromTitle } from '../../../src/postgres/control/server-children.ts';
-import { withoutLiterals } from '../../../src/postgres/sql/without-literals.ts';
+import { childFromTitle } from '../../../src/postgres/access/processes/server-children.ts';
+import { withoutLiterals } from '../../../src/postgres/access/sql/without-literals.ts';
 
 const MIB = 2 ** 20;
 

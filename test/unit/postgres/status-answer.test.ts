@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { literal } from '../../../src/postgres/sql/sql-connection.ts';
-import { activityOf, statusAnswerFromText } from '../../../src/postgres/status/status-answer.ts';
+import { literal } from '../../../src/postgres/access/sql/sql-connection.ts';
+import { activityOf, statusAnswerFromText } from '../../../src/postgres/observe/status/status-answer.ts';
 
 const slotRow = (more: object): object => ({
   slot_name: 'a',

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { UnreadableWal } from '../../../src/postgres/status/unreadable-wal.ts';
+import { UnreadableWal } from '../../../src/postgres/observe/status/unreadable-wal.ts';
 import { at } from '../../support/core-builders.ts';
 
 const RETRYING = { pid: 7, waitsFor: 'RecoveryRetrieveRetryInterval' };

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { Job } from '../../../src/core/model/job.ts';
 import { isWorkAdvancing, workText } from '../../../src/core/model/long-work.ts';
-import type { ProcessSample } from '../../../src/postgres/progress/process-activity.ts';
-import { WorkWatch } from '../../../src/postgres/progress/work-watch.ts';
+import type { ProcessSample } from '../../../src/postgres/access/processes/process-activity.ts';
+import { WorkWatch } from '../../../src/postgres/observe/status/work-watch.ts';
 import { at, down } from '../../support/core-builders.ts';
 import { realClock } from '../../support/real-clock.ts';
 

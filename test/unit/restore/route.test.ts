@@ -5,7 +5,7 @@ import { actionOf, requestOf, type RestoreFlags } from '../../../src/features/re
 import type { Catalog, CatalogBackup } from '../../../src/features/restore/plan/catalog.ts';
 import { routesTo, type RouteWish } from '../../../src/features/restore/plan/route.ts';
 import { checkedRequest, type Target } from '../../../src/features/restore/request.ts';
-import { segmentName } from '../../../src/postgres/wal/wal-segments.ts';
+import { segmentName } from '../../../src/postgres/access/formats/wal-segments.ts';
 
 const SEGMENT = 16n << 20n;
 const inSegment = (number: number, offset = 100n) => lsn(BigInt(number) * SEGMENT + offset);

@@ -3,7 +3,7 @@ import { lsn } from '../../../src/core/model/lsn.ts';
 import { kindPosition } from '../../../src/features/restore/copy/late-tablespaces.ts';
 import type { Catalog } from '../../../src/features/restore/plan/catalog.ts';
 import { discardedAt } from '../../../src/features/restore/plan/timelines.ts';
-import { segmentName } from '../../../src/postgres/wal/wal-segments.ts';
+import { segmentName } from '../../../src/postgres/access/formats/wal-segments.ts';
 
 const SEGMENT = 16n << 20n;
 const iso = (time: string): string => `2024-01-16T${time}Z`;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { keysBelow } from '../../../src/core/layout/keys.ts';
 import { lsn } from '../../../src/core/model/lsn.ts';
-import { backOffMs } from '../../../src/runtime/back-off.ts';
+import { backOffMs } from '../../../src/core/model/back-off.ts';
 import { mergeHistory } from '../../../src/runtime/execute/merge-history.ts';
 import { epochMsFromIso } from '../../../src/runtime/wall-time.ts';
 import { reasonToWake } from '../../../src/runtime/cluster/wake-reasons.ts';

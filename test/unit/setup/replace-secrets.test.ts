@@ -22,7 +22,7 @@ import { HISTORY_FILE, secretLine, type Secrets } from '../../../src/setup/rende
 import { replacementToContinue } from '../../../src/setup/replace-secrets.ts';
 import { planFor, refusalOf, running, specOf } from './fixtures.ts';
 import type { ObservedHost } from '../../../src/setup/observe/facts.ts';
-import { scramVerifier } from '../../../src/postgres/sql/password-verifier.ts';
+import { scramVerifier } from '../../../src/postgres/access/sql/password-verifier.ts';
 
 const spec = specOf(
   [1, 2, 3],

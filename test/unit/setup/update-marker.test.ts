@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { fitnessLabels } from '../../../src/client/members/trouble.ts';
 import { isLastResort } from '../../../src/core/model/fitness.ts';
-import { updateMarkerText, UpdateMarkerWatch } from '../../../src/postgres/fitness/update-marker.ts';
+import { updateMarkerText, UpdateMarkerWatch } from '../../../src/postgres/observe/fitness/update-marker.ts';
 import { member } from '../../support/core-builders.ts';
 
 it.each([

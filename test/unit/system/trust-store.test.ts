@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { trust } from '../../../src/api/client.ts';
-import { tlsOptions } from '../../../src/postgres/sql/sql-tls.ts';
+import { tlsOptions } from '../../../src/postgres/access/sql/sql-tls.ts';
 import { EtcdStore } from '../../../src/store/etcd-store.ts';
 import { readAuthorities, systemAuthorities } from '../../../src/system/trust-store.ts';
 import { makeCertificates } from '../../support/certificates.ts';

@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { JsonRecord } from '../../../src/core/model/json-record.ts';
 import type { BackgroundWork } from '../../../src/features/background-work.ts';
-import { type FailedBackend, SqlFailure } from '../../../src/postgres/sql/sql-connection.ts';
+import type { FailedBackend } from '../../../src/postgres/access/base/sql-failure.ts';
+import { SqlFailure } from '../../../src/postgres/access/base/sql-failure.ts';
 import { PROCESS_CLOCK } from '../../../src/system/process-clock.ts';
 import { crashBreaker } from '../../support/crash-breaker.ts';
 

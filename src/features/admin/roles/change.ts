@@ -1,7 +1,7 @@
 // Plans and runs one change to users or databases, as the superuser of the local server.
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
 import type { UserInfo } from '../status.ts';
@@ -13,7 +13,7 @@ import { planDatabase } from './plan-database.ts';
 import { planDrop } from './plan-drop.ts';
 import { planOwner } from './plan-owner.ts';
 import { grantsOf, otherMemberships, planPassword, planUser, type UserSpec } from './plan-user.ts';
-import { saltOf } from '../../../postgres/sql/password-verifier.ts';
+import { saltOf } from '../../../postgres/access/sql/password-verifier.ts';
 import { type SqlStep, withWarnings } from './steps.ts';
 
 export type AccessChange =

@@ -1,5 +1,5 @@
 // Finds what depends on the name of a role. PostgreSQL does not follow such a name when the role is renamed, replaced or dropped.
-import { reasonOf } from '../../../postgres/job-failure.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import type { Query } from '../../feature.ts';
 import { type RunSql, SQL_TIMEOUT_MS } from './catalog.ts';
 

@@ -1,9 +1,9 @@
 // The unit in which changes to roles and databases are planned, shown and run.
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import { literal } from '../../../postgres/sql/sql-connection.ts';
+import { literal } from '../../../postgres/access/sql/sql-connection.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { saltOf } from '../../../postgres/sql/password-verifier.ts';
+import { saltOf } from '../../../postgres/access/sql/password-verifier.ts';
 
 export interface SqlStep {
   /** Undefined if any database will do. */

@@ -3,8 +3,8 @@
 // Open connections are not affected. Every operation can be repeated.
 import { Redacted } from '../../../core/model/redacted.ts';
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
-import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
-import { isLoginRefusal } from '../../../postgres/sql/login-refusal.ts';
+import { identifier } from '../../../postgres/jobs/bootstrap/create-roles.ts';
+import { isLoginRefusal } from '../../../postgres/access/sql/login-refusal.ts';
 import { deadlineIn, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
@@ -13,7 +13,7 @@ import { AGENT_ROLES } from '../agent-roles.ts';
 import { replaceFiles } from '../replace-files.ts';
 import type { RunSql } from '../roles/catalog.ts';
 import { runSteps } from '../roles/change.ts';
-import { checkPassword, isVerifierOf, scramVerifier } from '../../../postgres/sql/password-verifier.ts';
+import { checkPassword, isVerifierOf, scramVerifier } from '../../../postgres/access/sql/password-verifier.ts';
 import { passwordClause } from '../roles/steps.ts';
 import type { RotationStatus } from '../status.ts';
 import { passwordEdits, type Passwords } from './password-edits.ts';

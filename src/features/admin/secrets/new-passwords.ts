@@ -1,7 +1,7 @@
 // Chooses the roles and the passwords of a new rotation.
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import { AGENT_ROLES, type AgentRole } from '../agent-roles.ts';
-import { checkPassword, generatePassword } from '../../../postgres/sql/password-verifier.ts';
+import { checkPassword, generatePassword } from '../../../postgres/access/sql/password-verifier.ts';
 import type { Passwords } from './password-edits.ts';
 import type { AdminStatus } from '../status.ts';
 import { Refusal } from '../../../system/refusal.ts';

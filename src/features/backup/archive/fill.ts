@@ -9,7 +9,7 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import { historyFileName } from '../../../postgres/wal/history-file.ts';
+import { historyFileName } from '../../../postgres/access/formats/history-file.ts';
 import { type Deadline, isOver, poll } from '../../../system/deadline.ts';
 import { featureProblem } from '../../host/problem-of.ts';
 import { BACKUP_API } from '../api.ts';

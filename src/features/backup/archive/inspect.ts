@@ -5,7 +5,7 @@ import { formerSystemIds, lastRestore } from '../../../core/model/restore.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import { historyFromText, readHistory } from '../../../postgres/wal/history-file.ts';
+import { historyFromText, readHistory } from '../../../postgres/access/formats/history-file.ts';
 import { pause } from '../../../system/deadline.ts';
 import type { ServerFacts } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';

@@ -2,8 +2,8 @@
 // temporary: if the feature host dies, nothing is left that could fill the disk.
 import { join } from 'node:path';
 import { LSN_ZERO, type Lsn, lsn, lsnFromText, lsnToText, maxLsn } from '../../../core/model/lsn.ts';
-import { roomForWal } from '../../../postgres/disk/wal-room-watch.ts';
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { roomForWal } from '../../../postgres/observe/storage/wal-room-watch.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import { pause } from '../../../system/deadline.ts';
 import { volumeOf } from '../../../system/disk-space.ts';
 import { canWaitForTemporaryFiles } from '../../disk/wal-backlog.ts';

@@ -5,7 +5,7 @@ import { type BackupSettings, heldWalBytes } from '../../../config/features/back
 import { shellFile } from '../../../system/shell-file.ts';
 import { shellCommand, shellQuote } from '../../../system/shell-quote.ts';
 import { assignments, configArguments, configFiles, type Repository } from '../../repository/pgbackrest/repository.ts';
-import { PLACEHOLDER } from '../../../postgres/wal/history-file.ts';
+import { PLACEHOLDER } from '../../../postgres/access/formats/history-file.ts';
 
 export type Place = Pick<Repository, 'program' | 'dir' | 'stanza' | 'env'>;
 

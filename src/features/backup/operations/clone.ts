@@ -6,7 +6,7 @@ import { TIMEOUT_MS_MAX } from '../../../config/features/backup.ts';
 import { lastRestore } from '../../../core/model/restore.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { walDirectory } from '../../../postgres/clone/clone-tablespaces.ts';
+import { walDirectory } from '../../../postgres/jobs/directories/clone-tablespaces.ts';
 import { poll } from '../../../system/deadline.ts';
 import { exists, readIfPresent, removeFile } from '../../../system/write-file.ts';
 import { featureProblem } from '../../host/problem-of.ts';

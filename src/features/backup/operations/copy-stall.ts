@@ -2,7 +2,7 @@
 import { durationText } from '../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { withDescendants } from '../../../postgres/progress/process-activity.ts';
+import { withDescendants } from '../../../postgres/access/processes/process-activity.ts';
 import { type Deadline, poll } from '../../../system/deadline.ts';
 import { bytesTransferred, isAlive, type ProcessStat, readProcess, title } from '../../../system/process-table.ts';
 

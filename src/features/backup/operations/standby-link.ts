@@ -6,7 +6,7 @@ import type { Member } from '../../../core/model/cluster.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { atMost, type Deadline, poll, within } from '../../../system/deadline.ts';
 import { writeFileIfChanged } from '../../../system/write-file.ts';
 import { BACKUP_API } from '../api.ts';

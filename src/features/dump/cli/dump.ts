@@ -13,7 +13,7 @@ import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import { printedFields } from '../../../ctl/output/print-rows.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { DUMP_ERRORS } from '../../../errors/features/dump.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
 import { DUMP_API } from '../api.ts';

@@ -16,7 +16,7 @@ import {
 } from '../condition.ts';
 import { agentUnit, bySetup, ctl, restartEtcd } from '../fixes.ts';
 import { type MemberSnapshot, type Snapshot, startupOf } from '../snapshot.ts';
-import { dropHazard, unregisterCommand, unregisterSteps } from '../../../postgres/conf/debian-clusters.ts';
+import { dropHazard, unregisterCommand, unregisterSteps } from '../../../postgres/access/conf/debian-clusters.ts';
 import { whileMixed } from './releases.ts';
 
 const SKEW_MS_MAX = 1_000;

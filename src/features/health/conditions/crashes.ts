@@ -1,7 +1,7 @@
 // A crash ends every session, but is often over before any other condition notices.
 import { durationText } from '../../../core/model/units.ts';
 import type { OperationRecord } from '../../../core/operations/record.ts';
-import { type Crash, crashText } from '../../../postgres/crashes/crash-record.ts';
+import { type Crash, crashText } from '../../../postgres/observe/health/crash-record.ts';
 import { type Conditions, eachServer, listText } from '../condition.ts';
 import { logsCommand } from '../fixes.ts';
 

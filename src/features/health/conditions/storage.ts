@@ -18,7 +18,7 @@ import { memberIn, type Snapshot } from '../snapshot.ts';
 import { isArchiverStalled, type Thresholds } from '../thresholds.ts';
 import { topologyOf } from '../topology.ts';
 import { isSlotStalled, QUIET_FEED_FIX } from './feeds.ts';
-import { walFilesText } from '../../../postgres/wal/backlog-record.ts';
+import { walFilesText } from '../../../postgres/access/wal/backlog-record.ts';
 
 const BACKLOG_FILES_MIN = 8;
 const XMIN_AGE_MAX = 10_000_000;

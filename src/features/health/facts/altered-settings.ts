@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { isFixedParameter } from '../../../core/settings/controlled-parameters.ts';
 import { isSecretPath, masked } from '../../../core/settings/mask.ts';
 import { isRecoveryParameter } from '../../../core/settings/recovery-parameters.ts';
-import { inEffect, readSettings } from '../../../postgres/conf/read-settings.ts';
+import { inEffect, readSettings } from '../../../postgres/access/conf/read-settings.ts';
 
 /** Commands and an application's own settings may contain any secret. */
 const MAY_BE_SECRET = /_command$|^(?!(auto_explain|pg_stat_statements|pg_trgm|pgaudit|plpgsql|hnsw|ivfflat)\.).*\./;

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
 import { BACKUP_SCRIPTS, backupDirOf } from '../../../config/features/backup-commands.ts';
-import { postmasterAtWork } from '../../../postgres/control/find-postmaster.ts';
-import { readyFiles } from '../../../postgres/wal/archive-ready.ts';
-import { backlogRecordIn, readBacklog, WAL_FILES, walFilesOf } from '../../../postgres/wal/backlog-record.ts';
+import { postmasterAtWork } from '../../../postgres/access/processes/find-postmaster.ts';
+import { readyFiles } from '../../../postgres/jobs/archiving/archive-ready.ts';
+import { backlogRecordIn, readBacklog, WAL_FILES, walFilesOf } from '../../../postgres/access/wal/backlog-record.ts';
 import { exists } from '../../../system/write-file.ts';
 
 /** Longer than the command may take for one file. */

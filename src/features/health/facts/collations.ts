@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
 import type { Query } from '../../feature.ts';
 import { jsonRows, selectRow } from '../../query.ts';
-import { defaultCollationsSql, LIBRARY_VERSIONS } from '../../../postgres/fitness/compatibility-queries.ts';
+import { defaultCollationsSql, LIBRARY_VERSIONS } from '../../../postgres/observe/fitness/compatibility-queries.ts';
 
 export const COLLATION_FACTS = z.object({
   /** Null if the cluster has no collation that depends on the library. */

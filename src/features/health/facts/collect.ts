@@ -1,7 +1,8 @@
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { readCrashes } from '../../../postgres/crashes/crash-record.ts';
-import type { RecordPlace } from '../../../postgres/health/checksum-failures.ts';
-import { isTooManyConnections, SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { readCrashes } from '../../../postgres/observe/health/crash-record.ts';
+import type { RecordPlace } from '../../../postgres/observe/health/checksum-failures.ts';
+import { isTooManyConnections } from '../../../postgres/access/sql/sql-connection.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import type { CrashBreaker } from '../../background-work.ts';
 import { isDropping, lastDroppedWal } from '../../disk/wal-backlog.ts';
 import type { LocalMember, Query } from '../../feature.ts';

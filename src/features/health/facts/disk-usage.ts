@@ -1,7 +1,7 @@
 // What takes the space on a member's disks. Tables, WAL and copies are measured only while a disk is filling.
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { bytesOn, type TemporaryFiles, temporaryFiles } from '../../../postgres/disk/temporary-files.ts';
+import { bytesOn, type TemporaryFiles, temporaryFiles } from '../../../postgres/observe/storage/temporary-files.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import { diskUsage } from '../../../system/disk-space.ts';
 import { PROCESS_CLOCK } from '../../../system/process-clock.ts';

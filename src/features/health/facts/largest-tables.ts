@@ -1,5 +1,5 @@
 // Finds the largest tables and indexes by their files. That takes no lock, and works while a full disk keeps PostgreSQL down.
-import { databaseRoots } from '../../../postgres/disk/temporary-files.ts';
+import { databaseRoots } from '../../../postgres/observe/storage/temporary-files.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { runProgram } from '../../../system/run-program.ts';
 import type { LocalMember } from '../../feature.ts';

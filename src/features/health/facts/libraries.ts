@@ -1,8 +1,8 @@
 // Finds the libraries that new sessions cannot load after an update has replaced the files of a running PostgreSQL.
 import { escapeLiteral } from 'pg';
 import { orAfter } from '../../../client/time-limits.ts';
-import { DATABASE_NAMES, LIBRARIES } from '../../../postgres/fitness/compatibility-queries.ts';
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { DATABASE_NAMES, LIBRARIES } from '../../../postgres/observe/fitness/compatibility-queries.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import type { LocalMember, Query } from '../../feature.ts';
 
 type Server = Pick<LocalMember, 'sql'>;

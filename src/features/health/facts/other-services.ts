@@ -1,7 +1,7 @@
 // Finds services that would start the member's data directory behind the agent's back, typically at the next boot.
 import { readdir, readFile, realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { debianRoot } from '../../../postgres/conf/debian-clusters.ts';
+import { debianRoot } from '../../../postgres/access/conf/debian-clusters.ts';
 import { fromDisk } from './from-disk.ts';
 import type { OtherService } from './inspection.ts';
 import { SETUP_ETCD_UNIT } from '../fixes.ts';

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import type { LocalMember, Query } from '../../feature.ts';
 import { selectRows } from '../../query.ts';
 import type { PoolServer } from '../../routing/pgbouncer/clients.ts';

@@ -1,7 +1,7 @@
 // The known faults of the pgBackRest and the PgBouncer on a member's host.
 import { repositoriesOf } from '../../../config/features/backup.ts';
 import { featureSettingsOf, type FeatureSources } from '../../../config/features/feature-settings.ts';
-import { directoryVersion } from '../../../postgres/data/data-directory.ts';
+import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { askProgram } from '../../../system/run-program.ts';
 import { readIfPresent } from '../../../system/write-file.ts';

@@ -3,7 +3,7 @@ import { readFile, readlink, realpath, stat } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
-import { livePostmaster, pidFrom } from '../../../postgres/control/find-postmaster.ts';
+import { livePostmaster, pidFrom } from '../../../postgres/access/processes/find-postmaster.ts';
 import { isDefined } from '../../../system/is-defined.ts';
 import { readProcess, title } from '../../../system/process-table.ts';
 import { readIfPresent } from '../../../system/write-file.ts';

@@ -3,7 +3,7 @@ import { lstat, readdir, realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
-import { nameInStateDir } from '../../../postgres/data/relocate.ts';
+import { nameInStateDir } from '../../../postgres/access/data/relocate.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import { diskUsage } from '../../../system/disk-space.ts';
 import { PROCESS_CLOCK } from '../../../system/process-clock.ts';

@@ -1,8 +1,8 @@
 // What would go wrong at the next start of this member's PostgreSQL or machine.
 import { isDeepStrictEqual } from 'node:util';
 import type { LocalConfig } from '../../../config/local-config.ts';
-import { olderRegistrations } from '../../../postgres/conf/debian-clusters.ts';
-import { directoryVersion } from '../../../postgres/data/data-directory.ts';
+import { olderRegistrations } from '../../../postgres/access/conf/debian-clusters.ts';
+import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
 import { ownUnit } from '../../../system/own-unit.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { jsonRows, selectRow } from '../../query.ts';

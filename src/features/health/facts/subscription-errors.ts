@@ -1,8 +1,8 @@
 // Finds the errors of subscriptions' workers in the server's log. PostgreSQL keeps them nowhere else.
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { collectorFile, type LogFile, readRange } from '../../../postgres/diagnosis/log-files.ts';
-import { messagesIn } from '../../../postgres/diagnosis/log-messages.ts';
+import { collectorFile, type LogFile, readRange } from '../../../postgres/access/logs/log-files.ts';
+import { messagesIn } from '../../../postgres/access/logs/log-messages.ts';
 import type { LocalMember } from '../../feature.ts';
 import type { SubscriptionReading } from './failing-subscriptions.ts';
 

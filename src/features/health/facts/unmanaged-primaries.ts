@@ -2,7 +2,7 @@
 import { periodic, withPath } from '../../../api/client.ts';
 import { addressOf } from '../../../api/status/cluster-document.ts';
 import { hostPortText } from '../../../config/values/address.ts';
-import { withConnection } from '../../../postgres/sql/sql-connection.ts';
+import { withConnection } from '../../../postgres/access/sql/sql-connection.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import type { UnmanagedPrimary } from './inspection.ts';

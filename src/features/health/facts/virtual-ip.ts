@@ -6,7 +6,7 @@ import { networkInterfaces } from 'node:os';
 import { z } from 'zod';
 import { lateText, orAfter } from '../../../client/time-limits.ts';
 import { recordFromJson } from '../../../core/layout/fields.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { exists, readIfPresent } from '../../../system/write-file.ts';
 import { fromDisk } from './from-disk.ts';
 import type { VirtualIpFacts } from './inspection.ts';

@@ -7,7 +7,7 @@ import {
   CHECKSUM_QUERY,
   recordChecksumFailures,
   type RecordPlace,
-} from '../../../postgres/health/checksum-failures.ts';
+} from '../../../postgres/observe/health/checksum-failures.ts';
 import type { Query } from '../../feature.ts';
 import { selectRow } from '../../query.ts';
 import { fromDisk } from './from-disk.ts';

@@ -1,5 +1,5 @@
 // Writes the statements that show a query's plan without its values. Kornak only prints them.
-import { withoutLiterals } from '../../../postgres/sql/without-literals.ts';
+import { withoutLiterals } from '../../../postgres/access/sql/without-literals.ts';
 import { isCompleteQuery } from '../record/stored-text.ts';
 import { withShortLists } from '../shape.ts';
 

@@ -1,8 +1,8 @@
 // Counts the errors in PostgreSQL's log. No statistics view has them, and a refused login leaves no other trace.
 // No text is kept: a logged statement may never have been parsed, so a value in it can look like a name.
 import { join } from 'node:path';
-import { collectorFile, LogTail } from '../../../postgres/diagnosis/log-files.ts';
-import { type LogMessage, messagesIn } from '../../../postgres/diagnosis/log-messages.ts';
+import { collectorFile, LogTail } from '../../../postgres/access/logs/log-files.ts';
+import { type LogMessage, messagesIn } from '../../../postgres/access/logs/log-messages.ts';
 import type { LocalMember } from '../../feature.ts';
 import { errorKindOf } from '../error-kinds.ts';
 import type { Series } from '../model.ts';

@@ -1,6 +1,6 @@
 // Reduces a statement to what may be stored. Texts from pg_stat_statements need this too: it keeps comments and utility statements
 // as they were sent, and so it does any query whose entry was evicted while it ran.
-import { withoutLiterals } from '../../../postgres/sql/without-literals.ts';
+import { withoutLiterals } from '../../../postgres/access/sql/without-literals.ts';
 import { withShortLists } from '../shape.ts';
 
 const QUERY = /^[( ]*(select|insert|update|delete|merge|with|values|table)\b/i;

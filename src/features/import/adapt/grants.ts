@@ -1,6 +1,6 @@
 // Keeps the source's grants to PUBLIC and to the roles that also exist here.
-import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { identifier } from '../../../postgres/jobs/bootstrap/create-roles.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import type { Query } from '../../feature.ts';
 import { selectRows } from '../../query.ts';
 import { ifAny } from '../lists.ts';

@@ -1,6 +1,7 @@
 // Reads the settings that sessions get on both sides, and stores those that are carried over.
-import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
-import { literal, SqlFailure, type SqlPlace, withConnection } from '../../../postgres/sql/sql-connection.ts';
+import { identifier } from '../../../postgres/jobs/bootstrap/create-roles.ts';
+import { literal, type SqlPlace, withConnection } from '../../../postgres/access/sql/sql-connection.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import { atMost } from '../../../system/deadline.ts';
 import type { Query } from '../../feature.ts';
 import { selectRows } from '../../query.ts';

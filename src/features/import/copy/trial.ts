@@ -1,6 +1,6 @@
 // Restores the whole schema without rows, and refreshes its views, so that an object does not fail after hours of copying.
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
-import type { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import type { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure } from '../../../system/run-program.ts';
 import type { Query } from '../../feature.ts';

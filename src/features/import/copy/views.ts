@@ -1,5 +1,5 @@
 // Refreshes materialized views as one of the application's sessions would.
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import type { Query } from '../../feature.ts';
 
 export const NOT_POPULATED = '55000';

@@ -1,7 +1,7 @@
 // Compares the replicated tables while the source is in service.
 import { sizeText } from '../../../core/model/units.ts';
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import { atMost, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Query } from '../../feature.ts';

@@ -1,6 +1,6 @@
 // Drops the copy's foreign keys that would stop a replicated TRUNCATE, and creates them again at the finish. A subscription truncates
 // only the published tables, and fails if any other table refers to them. That includes the parent of published partitions.
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import type { Query } from '../../feature.ts';
 import { selectRows } from '../../query.ts';
 import { RELATION_KEY, smallest } from '../check/inventory.ts';

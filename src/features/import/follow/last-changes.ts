@@ -1,6 +1,6 @@
 // The part of a finish during which writes are stopped: it takes what has not replicated, and checks all that the source holds.
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import { atMost, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Query } from '../../feature.ts';

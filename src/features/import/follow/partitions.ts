@@ -1,6 +1,6 @@
 // Gives the copy the partitions that the source has now. Job queues and schedulers add and drop them without a migration. A new one
 // is not published, so the finish copies and compares its rows like those of any table that does not replicate.
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import type { Query } from '../../feature.ts';
 import { fetchTables, removeArchive } from '../copy/schema.ts';
 import { type Copy, TABLES_PER_DUMP } from '../copy/tables.ts';

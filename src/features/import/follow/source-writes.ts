@@ -1,6 +1,6 @@
 // Stops the writes at the source with the rights of the database's owner, and allows them again.
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import { atMost, pause, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Query } from '../../feature.ts';

@@ -1,5 +1,5 @@
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type Primary, type SqlWork, withSession } from '../target.ts';
 import { type SourceLogin, sourcePlace, sourceText } from './url.ts';

@@ -1,6 +1,6 @@
 // Checks the source's connection parameters, and writes them as one URL without the password. Pure.
 import { Redacted } from '../../../core/model/redacted.ts';
-import type { SqlPlace } from '../../../postgres/sql/sql-connection.ts';
+import type { SqlPlace } from '../../../postgres/access/sql/sql-connection.ts';
 import { invalidSource, type Keywords, parseConnectionString } from './connection-string.ts';
 
 export interface SourceLogin {

@@ -3,10 +3,11 @@
 import { randomBytes } from 'node:crypto';
 import { Redacted } from '../../../core/model/redacted.ts';
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
-import { identifier } from '../../../postgres/bootstrap/create-roles.ts';
-import { scramVerifier } from '../../../postgres/sql/password-verifier.ts';
-import { newerTimeouts, NO_TEMP_FILE_LIMIT } from '../../../postgres/sql/session-settings.ts';
-import { literal, SqlFailure, type SqlPlace } from '../../../postgres/sql/sql-connection.ts';
+import { identifier } from '../../../postgres/jobs/bootstrap/create-roles.ts';
+import { scramVerifier } from '../../../postgres/access/sql/password-verifier.ts';
+import { newerTimeouts, NO_TEMP_FILE_LIMIT } from '../../../postgres/access/sql/session-settings.ts';
+import { literal, type SqlPlace } from '../../../postgres/access/sql/sql-connection.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { groupName } from '../../admin/roles/groups.ts';
 import { accessStatements } from '../../admin/roles/plan-database.ts';

@@ -1,5 +1,5 @@
 // Splits log text into timed records. It recognizes the timestamps of the agent, PostgreSQL, etcd and syslog.
-import { messagesIn } from '../../../postgres/diagnosis/log-messages.ts';
+import { messagesIn } from '../../../postgres/access/logs/log-messages.ts';
 import type { LogRecord } from './logs.ts';
 
 export interface LogStyle {

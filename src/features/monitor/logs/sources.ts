@@ -2,7 +2,7 @@
 import { readFile, readlink, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { withPath } from '../../../api/client.ts';
-import { collectorFile } from '../../../postgres/diagnosis/log-files.ts';
+import { collectorFile } from '../../../postgres/access/logs/log-files.ts';
 import type { RecentLine } from '../../../ports/log.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { ownUnit } from '../../../system/own-unit.ts';

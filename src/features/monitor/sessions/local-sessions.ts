@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { literal } from '../../../postgres/sql/sql-connection.ts';
+import { literal } from '../../../postgres/access/sql/sql-connection.ts';
 import type { FeatureEvent, LocalMember, Query } from '../../feature.ts';
 import { seconds } from '../../health/facts/postgres-facts.ts';
 import { errorText, jsonRows, selectRow } from '../../query.ts';

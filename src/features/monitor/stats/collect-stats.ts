@@ -1,7 +1,7 @@
 // Answers a stats request on the local member. Every request has its own connections and one time limit.
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { isTooManyConnections } from '../../../postgres/sql/sql-connection.ts';
+import { isTooManyConnections } from '../../../postgres/access/sql/sql-connection.ts';
 import type { LocalMember, Query } from '../../feature.ts';
 import { PROBE_NAME } from '../../../config/features/probe.ts';
 import { DEFAULT_LIMIT, QUERY_SORTS, TABLE_SORTS } from '../choices.ts';

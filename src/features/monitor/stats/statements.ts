@@ -1,7 +1,7 @@
 // pg_stat_statements: its state on one server, and the statements that it has recorded.
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { withoutLiterals } from '../../../postgres/sql/without-literals.ts';
+import { withoutLiterals } from '../../../postgres/access/sql/without-literals.ts';
 import type { Query } from '../../feature.ts';
 import type { QUERY_SORTS } from '../choices.ts';
 import { jsonRows, selectRow } from '../../query.ts';

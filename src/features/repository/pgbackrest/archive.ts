@@ -2,7 +2,7 @@
 import type { HistoryEntry } from '../../../core/model/cluster.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { historyFileName, historyFromText } from '../../../postgres/wal/history-file.ts';
+import { historyFileName, historyFromText } from '../../../postgres/access/formats/history-file.ts';
 import { allEnded } from '../../../system/all-ended.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { timelineOf } from '../archive-index.ts';

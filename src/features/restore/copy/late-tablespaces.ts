@@ -6,7 +6,7 @@ import { type FileHandle, open, readdir, rename, rm, rmdir, stat, symlink } from
 import { dirname, join } from 'node:path';
 import { lsn, type Lsn } from '../../../core/model/lsn.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
-import { segmentName } from '../../../postgres/wal/wal-segments.ts';
+import { segmentName } from '../../../postgres/access/formats/wal-segments.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { shellTest } from '../../../system/run-program.ts';
 import { copyOwned, ensureDirectory, exists, syncDirectory, writeFileIfChanged } from '../../../system/write-file.ts';

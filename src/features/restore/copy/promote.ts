@@ -2,10 +2,10 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
-import { killWritersOf } from '../../../postgres/clone/copy-programs.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
-import { historyTimelines } from '../../../postgres/wal/history-file.ts';
-import { putPlaceholders } from '../../../postgres/wal/placeholders.ts';
+import { killWritersOf } from '../../../postgres/jobs/context/copy-programs.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
+import { historyTimelines } from '../../../postgres/access/formats/history-file.ts';
+import { putPlaceholders } from '../../../postgres/access/wal/placeholders.ts';
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { removeFile } from '../../../system/write-file.ts';

@@ -1,7 +1,7 @@
 // How much of the machine a restore uses: all of it if the member's PostgreSQL is down, and little beside that server.
 import { freemem } from 'node:os';
 import { join } from 'node:path';
-import { postmasterAtWork, realPath } from '../../../postgres/control/find-postmaster.ts';
+import { postmasterAtWork, realPath } from '../../../postgres/access/processes/find-postmaster.ts';
 import { volumeOf } from '../../../system/disk-space.ts';
 import { readHardware } from '../../admin/hardware.ts';
 import { configuredParameter, type Host } from '../../copies/host.ts';

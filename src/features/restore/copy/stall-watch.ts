@@ -2,7 +2,7 @@
 import { durationText } from '../../../core/model/units.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { writersOf } from '../../../postgres/clone/copy-programs.ts';
+import { writersOf } from '../../../postgres/jobs/context/copy-programs.ts';
 import { bytesTransferred } from '../../../system/process-table.ts';
 import { Refusal } from '../../../system/refusal.ts';
 

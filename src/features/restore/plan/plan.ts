@@ -20,7 +20,7 @@ import { firstUnchecked } from './route.ts';
 import { runningPrimary, type Survey, survey } from './survey.ts';
 import type { Discarded } from './timelines.ts';
 import { hasChangedOn } from '../../../core/model/collations.ts';
-import { readCollationRecord } from '../../../postgres/collations/collation-record.ts';
+import { readCollationRecord } from '../../../postgres/jobs/collations/collation-record.ts';
 
 const ASK_MS = 5_000;
 

@@ -2,7 +2,7 @@
 import type { HistoryEntry } from '../../../core/model/cluster.ts';
 import { type Lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
-import { historyFileName } from '../../../postgres/wal/history-file.ts';
+import { historyFileName } from '../../../postgres/access/formats/history-file.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { directoryOf, timelineOf } from '../../repository/archive-index.ts';
 import { WalPath } from '../../repository/coverage.ts';

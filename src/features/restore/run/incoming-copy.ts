@@ -1,6 +1,6 @@
 // What a restore does with PostgreSQL on the copy that is to become the cluster's data.
 import type { NewData } from '../../../core/stop/writes.ts';
-import { readSharedConfig } from '../../../postgres/conf/shared-config-file.ts';
+import { readSharedConfig } from '../../../postgres/access/conf/shared-config-file.ts';
 import { adoptConfiguration } from '../copy/copy-files.ts';
 import { CopyServer } from '../../copies/copy-server.ts';
 import { parked } from '../../copies/places.ts';

@@ -4,7 +4,7 @@ import type { ClusterView } from '../../../core/model/cluster.ts';
 import { lastRestore, type RestoreRun, unfinishedRestore } from '../../../core/model/restore.ts';
 import { isCommitted } from '../../../core/stop/writes.ts';
 import { RESTORE_ERRORS, RESUME_OR_UNDO } from '../../../errors/features/restore.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
 import { discardCopy } from '../copy/prepare.ts';

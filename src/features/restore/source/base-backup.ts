@@ -2,8 +2,8 @@
 import { rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
-import { segmentName, segmentsOf } from '../../../postgres/wal/wal-segments.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
+import { segmentName, segmentsOf } from '../../../postgres/access/formats/wal-segments.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure, shellTest } from '../../../system/run-program.ts';
 import { exists } from '../../../system/write-file.ts';

@@ -2,7 +2,7 @@
 // decide the result, so they are always listed. Between them, a gap only makes recovery fail, so that check has limits.
 import type { HistoryEntry } from '../../../core/model/cluster.ts';
 import { lsnFromText } from '../../../core/model/lsn.ts';
-import { historyFileName } from '../../../postgres/wal/history-file.ts';
+import { historyFileName } from '../../../postgres/access/formats/history-file.ts';
 import { atMost, type Deadline, isOver } from '../../../system/deadline.ts';
 import { directoryOf, neighborOf } from '../../repository/archive-index.ts';
 import { segmentBytesOf, WalPath } from '../../repository/coverage.ts';

@@ -1,6 +1,6 @@
 // The pgBackRest commands that fetch a backup and its WAL.
 import { join } from 'node:path';
-import { writerMark } from '../../../postgres/clone/copy-programs.ts';
+import { writerMark } from '../../../postgres/jobs/context/copy-programs.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { commandQuote } from '../../../system/shell-quote.ts';
 import { assignments, configArguments, type Repository } from '../../repository/pgbackrest/repository.ts';

@@ -2,8 +2,8 @@
 import { opendir, readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HistoryEntry } from '../../../core/model/cluster.ts';
-import { historyFromText } from '../../../postgres/wal/history-file.ts';
-import { segmentName } from '../../../postgres/wal/wal-segments.ts';
+import { historyFromText } from '../../../postgres/access/formats/history-file.ts';
+import { segmentName } from '../../../postgres/access/formats/wal-segments.ts';
 import { readStart } from '../../../system/read-start.ts';
 import { commandQuote } from '../../../system/shell-quote.ts';
 import { timelineOf } from '../../repository/archive-index.ts';

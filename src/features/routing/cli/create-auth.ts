@@ -7,7 +7,7 @@ import { connected } from '../../../ctl/commands/query/sql-client.ts';
 import type { Terminal } from '../../../ctl/terminal/terminal.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { readIfPresent } from '../../../system/write-file.ts';
 import type { RoutedMember } from '../members.ts';

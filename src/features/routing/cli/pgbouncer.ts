@@ -4,7 +4,7 @@ import type { ClusterView } from '../../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import { isExecutable, pathDirs } from '../../../system/executable.ts';
 import { PROCESS_CLOCK } from '../../../system/process-clock.ts';

@@ -1,6 +1,7 @@
 // Runs ANALYZE in one database, and gives way as autovacuum does. PostgreSQL cancels only autovacuum's own workers for a waiting
 // session, so a second connection watches the locks.
-import { isStatementError, SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { isStatementError } from '../../../postgres/access/sql/sql-connection.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import { deadlineIn, pause } from '../../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../../system/process-clock.ts';
 import type { BackgroundWork } from '../../background-work.ts';

@@ -6,7 +6,7 @@ import { readReplication, type Replication } from '../data/replication.ts';
 import type { Template } from '../protocol.ts';
 import { type TextFacts, textFactsSql } from './text-support.ts';
 import { JOBS } from '../data/pg-upgrade.ts';
-import { DATABASES } from '../../../postgres/collations/reindex.ts';
+import { DATABASES } from '../../../postgres/jobs/collations/reindex.ts';
 
 export interface Subscription {
   readonly name: string;

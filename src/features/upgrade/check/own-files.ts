@@ -5,8 +5,8 @@ import { archivingCommands, backupDirOf } from '../../../config/features/backup-
 import { masked } from '../../../core/settings/mask.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import type { ServerFiles } from '../../../postgres/conf/debian-clusters.ts';
-import { ownFilesIn } from '../../../postgres/conf/own-files.ts';
+import type { ServerFiles } from '../../../postgres/access/conf/debian-clusters.ts';
+import { ownFilesIn } from '../../../postgres/jobs/directories/own-files.ts';
 import { programFailure } from '../../../system/run-program.ts';
 import { copyOwned, ensureDirectory, exists, writeFileIfChanged } from '../../../system/write-file.ts';
 import type { Query } from '../../feature.ts';

@@ -1,6 +1,6 @@
 // Upgrades a copy of the schema. The number of objects sets the time that pg_upgrade takes, and the amount of data does not.
 import { join } from 'node:path';
-import { sessionOptions } from '../../../postgres/sql/session-settings.ts';
+import { sessionOptions } from '../../../postgres/access/sql/session-settings.ts';
 import { type PgUpgrade, pgUpgrade } from '../data/pg-upgrade.ts';
 import { runTool, withMemberLogin } from '../data/programs.ts';
 import { NO_ARCHIVE, PORT } from '../data/workshop.ts';

@@ -13,7 +13,7 @@ import { ROUTING_API } from '../../routing/api.ts';
 import { checkRepositories } from '../backups.ts';
 import { type PgUpgrade, pgUpgradeCheck } from '../data/pg-upgrade.ts';
 import { originSettings } from '../data/replication.ts';
-import type { TextChanges } from '../../../postgres/collations/affected.ts';
+import type { TextChanges } from '../../../postgres/jobs/collations/affected.ts';
 import { planIndexes } from '../indexes/plan.ts';
 import type { Site } from '../journal.ts';
 import { askMember, callOn } from '../peers.ts';

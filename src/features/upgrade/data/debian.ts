@@ -9,11 +9,11 @@ import {
   serverFiles,
   unregisterCommand,
   unregisterSteps,
-} from '../../../postgres/conf/debian-clusters.ts';
-import { withoutChecksum } from '../../../postgres/conf/generated-file.ts';
-import { realPath } from '../../../postgres/control/find-postmaster.ts';
-import { directoryVersion } from '../../../postgres/data/data-directory.ts';
-import { configDirOf, type ConfigLocation } from '../../../postgres/options.ts';
+} from '../../../postgres/access/conf/debian-clusters.ts';
+import { withoutChecksum } from '../../../postgres/access/conf/generated-file.ts';
+import { realPath } from '../../../postgres/access/processes/find-postmaster.ts';
+import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
+import { configDirOf, type ConfigLocation } from '../../../postgres/access/base/options.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import { programFailure, runProgram } from '../../../system/run-program.ts';
 import {

@@ -1,9 +1,9 @@
 // Moves a member between its old and its new data directory. They share their relation files, so only one of them may ever be
 // started. Each function can be repeated after a crash at any point. In a tablespace, each version has a subdirectory of its own.
 import { join } from 'node:path';
-import { confLine } from '../../../postgres/conf/postgresql-conf.ts';
-import { directoryVersion } from '../../../postgres/data/data-directory.ts';
-import { confNamesOf } from '../../../postgres/options.ts';
+import { confLine } from '../../../postgres/access/conf/postgresql-conf.ts';
+import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
+import { confNamesOf } from '../../../postgres/access/base/options.ts';
 import { programFailure } from '../../../system/run-program.ts';
 import { ensureDirectory, exists, writeFileIfChanged } from '../../../system/write-file.ts';
 import { adoptConfiguration } from '../../restore/copy/copy-files.ts';

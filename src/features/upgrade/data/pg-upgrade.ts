@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { basename, join } from 'node:path';
 import { masked } from '../../../core/settings/mask.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
-import { NO_TEMP_FILE_LIMIT, sessionOptions } from '../../../postgres/sql/session-settings.ts';
+import { NO_TEMP_FILE_LIMIT, sessionOptions } from '../../../postgres/access/sql/session-settings.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { lastLines, type ProgramResult } from '../../../system/run-program.ts';
 import { copyOwned, ensureDirectory, exists, writeFileIfChanged } from '../../../system/write-file.ts';

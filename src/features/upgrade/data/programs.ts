@@ -1,9 +1,14 @@
 // Finds and runs the programs of the two versions.
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
-import { type Binaries, binDirCandidates, findBinaries, usualBinDirs } from '../../../postgres/control/binaries.ts';
-import { withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
-import { NO_TEMP_FILE_LIMIT, sessionOptions } from '../../../postgres/sql/session-settings.ts';
-import { withToolLogin } from '../../../postgres/sql/tool-login.ts';
+import {
+  type Binaries,
+  binDirCandidates,
+  findBinaries,
+  usualBinDirs,
+} from '../../../postgres/access/programs/binaries.ts';
+import { withDefaultOptions } from '../../../postgres/access/sql/libpq-defaults.ts';
+import { NO_TEMP_FILE_LIMIT, sessionOptions } from '../../../postgres/access/sql/session-settings.ts';
+import { withToolLogin } from '../../../postgres/jobs/context/tool-login.ts';
 import { type Deadline, deadlineIn } from '../../../system/deadline.ts';
 import { isExecutable } from '../../../system/executable.ts';
 import { Refusal } from '../../../system/refusal.ts';

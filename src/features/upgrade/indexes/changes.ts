@@ -1,5 +1,5 @@
 // What the new version changes about text, by database.
-import type { TextChanges } from '../../../postgres/collations/affected.ts';
+import type { TextChanges } from '../../../postgres/jobs/collations/affected.ts';
 import { localeName, type TextFacts } from '../check/text-support.ts';
 import type { TextSupport } from '../protocol.ts';
 

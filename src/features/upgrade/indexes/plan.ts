@@ -7,11 +7,11 @@ import type { Problem } from '../../../errors/problem.ts';
 import type { Host } from '../../copies/host.ts';
 import type { Facts } from '../check/facts.ts';
 import type { MemberReport, UpgradePlan, UpgradeRequest } from '../protocol.ts';
-import type { Affected, TextChanges } from '../../../postgres/collations/affected.ts';
+import type { Affected, TextChanges } from '../../../postgres/jobs/collations/affected.ts';
 import { textChanges } from './changes.ts';
 import { findAffected, memberSessions } from './rebuild.ts';
 import { indexWarnings } from './report.ts';
-import { rebuildOrder, totalBytes } from '../../../postgres/collations/reindex.ts';
+import { rebuildOrder, totalBytes } from '../../../postgres/jobs/collations/reindex.ts';
 
 interface IndexPlan extends Pick<UpgradePlan, 'problems' | 'warnings' | 'affected'> {
   readonly changes?: TextChanges;

@@ -1,8 +1,8 @@
 // Rebuilds the affected indexes on the new version. etcd has what changed, and the catalogs show what is left, so any primary can continue.
 import { z } from 'zod';
 import type { RunningOperation } from '../../../client/record/operation.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
-import { SqlFailure } from '../../../postgres/sql/sql-connection.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
+import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import type { Query } from '../../feature.ts';
 import { BULK_MS } from '../../copies/host.ts';
 import type { Site } from '../journal.ts';
@@ -14,7 +14,7 @@ import {
   changedProviders,
   TEXT_CHANGES,
   type TextChanges,
-} from '../../../postgres/collations/affected.ts';
+} from '../../../postgres/jobs/collations/affected.ts';
 import { listed } from './report.ts';
 import {
   boundaryNow,
@@ -23,7 +23,7 @@ import {
   rebuildOrder,
   reindex,
   remedyLine,
-} from '../../../postgres/collations/reindex.ts';
+} from '../../../postgres/jobs/collations/reindex.ts';
 
 /** Runs `work` in a superuser's session. */
 export type Connect = <T>(database: string, work: (query: Query) => Promise<T>) => Promise<T>;

@@ -1,7 +1,7 @@
 // What the upgrade tells the operator about the affected objects. Pure.
 import { sizeText } from '../../../core/model/units.ts';
-import type { Affected } from '../../../postgres/collations/affected.ts';
-import { objectText, rebuildOrder, remedyLine, totalBytes } from '../../../postgres/collations/reindex.ts';
+import type { Affected } from '../../../postgres/jobs/collations/affected.ts';
+import { objectText, rebuildOrder, remedyLine, totalBytes } from '../../../postgres/jobs/collations/reindex.ts';
 
 const LINES_MAX = 50;
 

@@ -6,7 +6,7 @@ import type { ClusterView } from '../../../core/model/cluster.ts';
 import { unfinishedRestore } from '../../../core/model/restore.ts';
 import { holdFor } from '../../../core/operations/holds.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { deadlineIn, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { BULK_MS, type Host, readView } from '../../copies/host.ts';

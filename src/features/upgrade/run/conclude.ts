@@ -4,7 +4,7 @@ import type { ClusterView } from '../../../core/model/cluster.ts';
 import { DOWNGRADE } from '../../../core/model/restore.ts';
 import { holdFor } from '../../../core/operations/holds.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { allEnded } from '../../../system/all-ended.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type Host, QUEUE_MS, readView } from '../../copies/host.ts';
@@ -19,7 +19,7 @@ import { type Participant, stopOf } from '../participant.ts';
 import { askMember, callOn } from '../peers.ts';
 import type { UpgradeOutcome } from '../protocol.ts';
 import { awaitPrimary } from './afterwards.ts';
-import { rebuildOrder, remedyLine } from '../../../postgres/collations/reindex.ts';
+import { rebuildOrder, remedyLine } from '../../../postgres/jobs/collations/reindex.ts';
 
 const MAY_SERVE = new Set(['running', 'starting', 'stopping', 'restarting', 'stop failed']);
 

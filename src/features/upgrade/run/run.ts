@@ -8,7 +8,7 @@ import { lsnToText } from '../../../core/model/lsn.ts';
 import { UPGRADE } from '../../../core/model/restore.ts';
 import { holdFor } from '../../../core/operations/holds.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { allEnded } from '../../../system/all-ended.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';

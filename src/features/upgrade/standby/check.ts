@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { sizeText } from '../../../core/model/units.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import { directoryVersion } from '../../../postgres/data/data-directory.ts';
+import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type Host, hostOf } from '../../copies/host.ts';
 import { refusedSettings } from '../../copies/server-settings.ts';

@@ -2,10 +2,10 @@
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { type Source, whyNotReplaceable } from '../../../core/stop/source-writes.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
-import { directoryVersion } from '../../../postgres/data/data-directory.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
-import { withDefaultOptions } from '../../../postgres/sql/libpq-defaults.ts';
-import { withConnection } from '../../../postgres/sql/sql-connection.ts';
+import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
+import { withDefaultOptions } from '../../../postgres/access/sql/libpq-defaults.ts';
+import { withConnection } from '../../../postgres/access/sql/sql-connection.ts';
 import { deadlineIn, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { readUpgradeFile, writeUpgradeFile } from '../../../system/upgrade-file.ts';

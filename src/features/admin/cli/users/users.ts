@@ -10,7 +10,7 @@ import { ADMIN_ERRORS } from '../../../../errors/features/admin.ts';
 import { ADMIN_API } from '../../api.ts';
 import type { AccessChange } from '../../roles/change.ts';
 import type { Access } from '../../roles/plan-user.ts';
-import { scramVerifier } from '../../../../postgres/sql/password-verifier.ts';
+import { scramVerifier } from '../../../../postgres/access/sql/password-verifier.ts';
 import { checkName } from '../../roles/steps.ts';
 import type { UserInfo } from '../../status.ts';
 import { Refusal } from '../../../../system/refusal.ts';

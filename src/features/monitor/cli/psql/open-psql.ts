@@ -6,8 +6,8 @@ import { POSTGRESQL, type PostgresqlConfig } from '../../../../config/sections/p
 import { withSecretFiles } from '../../../../config/sources/secret-files.ts';
 import type { Session } from '../../../../ctl/session.ts';
 import { PSQL_ERRORS } from '../../../../errors/ctl/psql.ts';
-import { pgpassText } from '../../../../postgres/conf/pgpass.ts';
-import { binDirCandidates } from '../../../../postgres/control/binaries.ts';
+import { pgpassText } from '../../../../postgres/access/conf/pgpass.ts';
+import { binDirCandidates } from '../../../../postgres/access/programs/binaries.ts';
 import type { SystemAccount } from '../../../../system/as-account.ts';
 import { isExecutable } from '../../../../system/executable.ts';
 import { Refusal } from '../../../../system/refusal.ts';

@@ -1,0 +1,29 @@
+import { dirname } from 'node:path';
+import type { Upstream } from '../../../core/model/local-postgres.ts';
+import type { Login, PostgresOptions } from '../base/options.ts';
+import { ensureDirectory, writeFileIfChanged } from '../../../system/write-file.ts';
+
+/** Writes a password file with one login, for a tool or the WAL receiver. Does nothing if there is no password. */
+export async function writePgpass(
+  options: Pick<PostgresOptions, 'runAs'>,
+  path: string,
+  place: Upstream,
+  login: Login,
+): Promise<void> {
+  if (login.password === undefined) return;
+  const text = pgpassText(place, login.username, login.password.reveal());
+  await ensureDirectory(dirname(path), options.runAs);
+  await writeFileIfChanged({ path, mode: 0o600, owner: options.runAs }, text);
+}
+
+export function pgpassText(place: Upstream, username: string, password: string): string {
+  const line = (host: string): string => [host, String(place.port), '*', username, password].map(escapeField).join(':');
+  // libpq looks up its default socket directory as localhost.
+  const hosts = place.host.startsWith('/') ? [place.host, 'localhost'] : place.host.split(',');
+  return `${hosts.map(line).join('\n')}\n`;
+}
+
+function escapeField(value: string): string {
+  if (value === '*') return value;
+  return value === '' ? '*' : value.replaceAll(/[:\\]/g, String.raw`\$&`);
+}

@@ -1,0 +1,112 @@
+import { createHash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { UnfinishedWork } from '../../../core/model/local-postgres.ts';
+import type { PostgresOptions } from '../base/options.ts';
+import { ensureDirectory, exists, readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
+
+type Place = Pick<PostgresOptions, 'dataDir' | 'stateDir' | 'runAs'>;
+
+const WORKS: readonly UnfinishedWork[] = ['bootstrap', 'clone', 'rewind'];
+
+/** Old files that stay in the data directory for a replica method with keep_data, and what is needed to set them aside. */
+export interface KeptData {
+  readonly work: UnfinishedWork | 'diverged';
+  readonly record?: string | undefined;
+}
+
+/** Earlier releases read this as an interrupted rewind, and set the files aside. */
+const KEPT_FORMAT = 'kept-v1';
+/** Counts as an interrupted rewind, so the half-moved cluster is never started. */
+const MOVE_FORMAT = 'move-v1';
+
+/** Marks work that leaves the data directory unusable if it is interrupted. Returns how to restore the previous marker. */
+export function markUnfinished(options: Place, work: UnfinishedWork): Promise<() => Promise<void>> {
+  return replaceMark(options, `${work}\n`);
+}
+
+/** Marks an entry-by-entry move to the directories with this suffix. Returns how to restore the previous marker. */
+export function markMoving(options: Place, suffix: string): Promise<() => Promise<void>> {
+  return replaceMark(options, `${MOVE_FORMAT} ${suffix}\n`);
+}
+
+/** The suffix of a move that was interrupted, if any. */
+export async function interruptedMove(options: Place): Promise<string | undefined> {
+  const [format, suffix] = ((await readIfPresent(markOf(options))) ?? '').trim().split(' ');
+  return format === MOVE_FORMAT ? suffix : undefined;
+}
+
+async function replaceMark(options: Place, text: string): Promise<() => Promise<void>> {
+  const before = await readIfPresent(markOf(options));
+  const covered = (await readIfPresent(coveredOf(options))) ?? '';
+  await writeMark(options, text);
+  return () => (before === undefined ? clearUnfinished(options) : writeMark(options, before, covered));
+}
+
+/** From now on the data directory counts as empty, and is never started. */
+export function markKept(options: Place, { work, record = '' }: KeptData): Promise<void> {
+  return writeMark(options, `${KEPT_FORMAT} ${work} ${record}\n`);
+}
+
+export async function keptData(options: Place): Promise<KeptData | undefined> {
+  return keptFrom((await readIfPresent(markOf(options))) ?? '');
+}
+
+export function keptFrom(text: string): KeptData | undefined {
+  const [format, work, record] = text.trim().split(' ');
+  return format === KEPT_FORMAT ? { work: WORKS.find((known) => known === work) ?? 'diverged', record } : undefined;
+}
+
+async function writeMark(options: Place, text: string, covered?: string): Promise<void> {
+  await ensureDirectory(options.stateDir, options.runAs);
+  await writeFileIfChanged({ path: markOf(options), mode: 0o600, owner: options.runAs }, text);
+  await coverFiles(options, covered);
+}
+
+/** Records that the marker describes the files that are in the data directory now. */
+export async function coverFiles(options: Place, digest?: string): Promise<void> {
+  const target = { path: coveredOf(options), mode: 0o600, owner: options.runAs };
+  await writeFileIfChanged(target, digest ?? (await controlDigest(options)) ?? '');
+}
+
+/**
+ * Whether the data directory holds a cluster other than the one that was marked, such as a backup restored by hand.
+ * pg_basebackup and pg_rewind write pg_control last, so their interrupted work does not count.
+ */
+export async function isMarkOutdated(options: Place): Promise<boolean> {
+  if (!(await exists(markOf(options)))) return false;
+  const digest = await controlDigest(options);
+  return digest !== undefined && digest !== (await readIfPresent(coveredOf(options)));
+}
+
+async function controlDigest({ dataDir }: Place): Promise<string | undefined> {
+  const path = join(dataDir, 'global/pg_control');
+  if (!(await exists(path))) return undefined;
+  return `sha256-v1 ${createHash('sha256')
+    .update(await readFile(path))
+    .digest('hex')}\n`;
+}
+
+export async function clearUnfinished(options: Pick<PostgresOptions, 'stateDir'>): Promise<void> {
+  await removeFile(markOf(options));
+  await removeFile(coveredOf(options));
+}
+
+/** The interrupted work, if any. */
+export async function unfinishedWork(options: Pick<PostgresOptions, 'stateDir'>): Promise<UnfinishedWork | undefined> {
+  const text = await readIfPresent(markOf(options));
+  return text === undefined ? undefined : unfinishedFrom(text);
+}
+
+/** Parses the marker. An unknown one counts as a rewind, whose data is handled most carefully. */
+export function unfinishedFrom(text: string): UnfinishedWork {
+  return WORKS.find((work) => work === text.trim()) ?? 'rewind';
+}
+
+function markOf(options: Pick<PostgresOptions, 'stateDir'>): string {
+  return join(options.stateDir, 'unfinished');
+}
+
+function coveredOf(options: Pick<PostgresOptions, 'stateDir'>): string {
+  return `${markOf(options)}-control`;
+}

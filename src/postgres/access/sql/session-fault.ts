@@ -1,0 +1,24 @@
+import type { SessionFault } from '../../../core/model/health.ts';
+import { SqlFailure } from '../base/sql-failure.ts';
+
+/** undefined_file, io_error, insufficient_privilege and data_corrupted. */
+const FILE_ERRORS = new Set(['58P01', '58030', '42501', 'XX001']);
+const OUT_OF_MEMORY = '53200';
+
+/** The server itself has rejected the session or its statement. Too many connections, and class 57 (a start, a shutdown or a timeout), do not count. */
+export function isRejection(error: unknown): boolean {
+  return error instanceof SqlFailure && /^(?!57|53300)[0-9FHPX][0-9A-Z]{4}$/.test(error.code ?? '');
+}
+
+/**
+ * Recognizes the server errors that fail a session of any role in any database. Messages may be translated, so only the SQLSTATE
+ * and the name of a file or a parameter count. Errors that pass with the load, such as a lack of memory or connections, are not listed.
+ * A transaction that overflows the lock table frees its locks, so that error lasts only if they are kept, as after a savepoint.
+ */
+export function sessionFaultOf(error: unknown): SessionFault['kind'] | undefined {
+  if (!(error instanceof SqlFailure)) return undefined;
+  if (error.code === OUT_OF_MEMORY && error.hint?.includes('max_locks_per_transaction') === true) return 'lockTable';
+  if (!FILE_ERRORS.has(error.code ?? '')) return undefined;
+  if (/\/PostgreSQL\.\d+|pg_dynshmem\/mmap\.\d+/.test(error.message)) return 'sharedMemory';
+  return /(?<![\w/])global\/(?:\d+|pg_filenode\.map)/.test(error.message) ? 'sharedCatalog' : undefined;
+}

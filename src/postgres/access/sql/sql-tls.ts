@@ -1,0 +1,79 @@
+// Implements libpq's TLS options for the agent's own connections.
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  checkServerIdentity,
+  type ConnectionOptions,
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+} from 'node:tls';
+import { systemAuthorities } from '../../../system/trust-store.ts';
+import type { Login } from '../base/options.ts';
+import { inHome } from './libpq-defaults.ts';
+
+export type Transport = 'plain' | 'tls';
+
+/** The transports to try, in order. Local connections try plain first, because a failover waits for them. */
+export function transportsFor(host: string, { options = {} }: Login): readonly [Transport, Transport?] {
+  const { sslmode = 'prefer', sslcert } = options;
+  if (host.startsWith('/') || sslmode === 'disable') return ['plain'];
+  if (sslmode !== 'prefer' && sslmode !== 'allow') return ['tls'];
+  const isLocal = /^(localhost|::1|127\.[\d.]+)$/.test(host) && sslcert === undefined;
+  return sslmode === 'allow' || isLocal ? ['plain', 'tls'] : ['tls', 'plain'];
+}
+
+/**
+ * As in libpq: files that are not named are looked for in `~/.postgresql`. If there is a root certificate, the server is verified
+ * in every mode. The host name is compared only with `verify-full`.
+ */
+export async function tlsOptions(host: string, { options = {}, sslPassword }: Login): Promise<ConnectionOptions> {
+  const { sslmode = '', sslrootcert } = options;
+  const usesSystem = sslrootcert === 'system';
+  const root = sslrootcert ?? (sslmode.startsWith('verify') ? inHome('.postgresql/root.crt') : undefined);
+  const ca = usesSystem ? undefined : await namedOrDefault(root, 'root.crt');
+  const material = {
+    ...(await clientCertificate(options)),
+    passphrase: sslPassword?.reveal(),
+    crl: await revocations(options),
+    ...(options['ssl_min_protocol_version'] === 'TLSv1.3' && { minVersion: 'TLSv1.3' as const }),
+  };
+  return {
+    rejectUnauthorized: usesSystem || ca !== undefined,
+    checkServerIdentity: (_, shown) => (sslmode === 'verify-full' ? checkServerIdentity(host, shown) : undefined),
+    secureContext: contextOf({ ca, ...material }, usesSystem),
+  };
+}
+
+/** Without `sslkey`, the key is in the file of the certificate or at its default place. */
+async function clientCertificate({ sslcert, sslkey }: Readonly<Record<string, string>>): Promise<SecureContextOptions> {
+  const cert = await namedOrDefault(sslcert, 'postgresql.crt');
+  if (cert === undefined) return {};
+  if (sslkey === undefined && cert.includes('PRIVATE KEY')) return { cert, key: cert };
+  return { cert, key: await readFile(sslkey ?? inHome('.postgresql/postgresql.key')) };
+}
+
+/** By the content of a login's files. Parsing them, or the system's authorities, takes too long to repeat for every connection. */
+const contexts = new Map<string, SecureContext>();
+const CONTEXTS_MAX = 8;
+
+function contextOf(material: SecureContextOptions, usesSystem: boolean): SecureContext {
+  const content = `${usesSystem} ${JSON.stringify(material)}`;
+  const context =
+    contexts.get(content) ?? createSecureContext(usesSystem ? { ...material, ca: systemAuthorities() } : material);
+  if (contexts.size >= CONTEXTS_MAX) contexts.clear();
+  contexts.set(content, context);
+  return context;
+}
+
+async function revocations({ sslcrl, sslcrldir }: Readonly<Record<string, string>>): Promise<Buffer[]> {
+  const names = sslcrldir === undefined ? [] : await readdir(sslcrldir);
+  const paths = names.filter((name) => /\.r\d+$/.test(name)).map((name) => join(sslcrldir ?? '', name));
+  const file = sslcrl === undefined && sslcrldir !== undefined ? undefined : await namedOrDefault(sslcrl, 'root.crl');
+  return [...(file === undefined ? [] : [file]), ...(await Promise.all(paths.map((path) => readFile(path))))];
+}
+
+/** A file that is named must be readable. The default one may be missing. */
+function namedOrDefault(path: string | undefined, defaultName: string): Promise<Buffer | undefined> {
+  return path === undefined ? readFile(inHome(`.postgresql/${defaultName}`)).catch(() => undefined) : readFile(path);
+}

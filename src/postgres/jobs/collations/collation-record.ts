@@ -1,0 +1,52 @@
+// collations.json in the state directory. With it, a server can be closed before it answers its first query.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { type CollationMemory, PROVIDERS } from '../../../core/model/collations.ts';
+import { ensureDirectory, writeFileIfChanged } from '../../../system/write-file.ts';
+import { reasonOf } from '../../access/base/job-failure.ts';
+import type { PostgresOptions } from '../../access/base/options.ts';
+
+export interface CollationRecord extends CollationMemory {
+  /** The roles to reject while the primary is closed. */
+  readonly roles: readonly string[];
+  /** The identity of the data directory that was judged. */
+  readonly directory: string;
+}
+
+const VERSION = 1;
+const LIBRARIES = z.object({ c: z.string().optional(), i: z.string().optional() });
+const RECORD = z.object({
+  version: z.literal(VERSION),
+  major: z.int(),
+  needsReindex: z.boolean(),
+  hasNewLibrary: z.boolean().optional(),
+  providers: z.array(z.enum(PROVIDERS)),
+  own: LIBRARIES,
+  primary: LIBRARIES.optional(),
+  wasPrimary: z.boolean(),
+  changes: z.array(z.string()),
+  roles: z.array(z.string()),
+  directory: z.string(),
+});
+
+export function collationRecordPath({ stateDir }: Pick<PostgresOptions, 'stateDir'>): string {
+  return join(stateDir, 'collations.json');
+}
+
+/** Undefined if the file is missing, damaged or of another version. */
+export function readCollationRecord(options: Pick<PostgresOptions, 'stateDir' | 'note'>): CollationRecord | undefined {
+  try {
+    return RECORD.parse(JSON.parse(readFileSync(collationRecordPath(options), 'utf8')));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
+      options.note?.(`ignoring ${collationRecordPath(options)}: ${reasonOf(error)}`, 'WARNING');
+    return undefined;
+  }
+}
+
+export async function writeCollationRecord(options: PostgresOptions, record: CollationRecord): Promise<void> {
+  await ensureDirectory(options.stateDir, options.runAs);
+  const file = { path: collationRecordPath(options), mode: 0o600, owner: options.runAs };
+  await writeFileIfChanged(file, JSON.stringify({ version: VERSION, ...record }));
+}

@@ -1,0 +1,105 @@
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { FollowTarget } from '../../../core/model/job.ts';
+import { isEmptyDirectory } from '../../access/data/data-directory.ts';
+import { atMost, type Deadline } from '../../../system/deadline.ts';
+import { isForeignEntry } from '../../disk/look.ts';
+import { reasonOf } from '../../access/base/job-failure.ts';
+import type { PostgresOptions } from '../../access/base/options.ts';
+import type { JobContext } from '../context/job-context.ts';
+import { clearStaleDirectories } from './stale-directories.ts';
+import { withConnection } from '../../access/sql/sql-connection.ts';
+import { ensureDirectory, exists, readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
+import { removeTree } from '../../../system/file-tree.ts';
+
+const ASK_MS = 5_000;
+
+/**
+ * Records which WAL and tablespace directories are empty before a clone fills them. An interrupted clone leaves files
+ * there that no link in the data directory points to yet, and they would block every later clone.
+ */
+export async function noteTablespaces(context: JobContext, from: FollowTarget): Promise<void> {
+  const { options, deadline } = context;
+  const tablespaces = await tablespacesAt(options, from, deadline).catch((error: unknown) => {
+    options.note?.(`could not list the tablespaces of ${from.member}: ${reasonOf(error)}`, 'WARNING');
+    return [];
+  });
+  const wal = walDirectory(options.basebackupOptions);
+  await clearStaleDirectories(context, wal, tablespaces);
+  const empty: string[] = [];
+  for (const path of [...wal, ...tablespaces]) if (await isEmptyDirectory(path)) empty.push(path);
+  await write(options, empty);
+}
+
+/** Removes a directory from the list, because it turned out to hold files that the clone did not write. */
+export async function untrackTablespace(options: PostgresOptions, path: string): Promise<void> {
+  await write(
+    options,
+    (await noted(options)).filter((each) => each !== path),
+  );
+}
+
+/** Deletes what a failed or interrupted clone left in the recorded directories. Its source still has all of it. */
+export async function emptyTablespaces(options: PostgresOptions): Promise<void> {
+  for (const path of await noted(options)) if (!(await isEmptyDirectory(path))) await emptyDirectory(path);
+}
+
+export async function forgetTablespaces(options: Pick<PostgresOptions, 'stateDir'>): Promise<void> {
+  await removeFile(fileOf(options));
+}
+
+export async function emptyDirectory(path: string, isSpared = isForeignEntry): Promise<void> {
+  if (!(await exists(path))) return;
+  const names = (await readdir(path)).filter((name) => !isSpared(name));
+  for (const name of names) await removeTree(join(path, name));
+}
+
+async function tablespacesAt(
+  options: PostgresOptions,
+  from: FollowTarget,
+  deadline: Deadline,
+): Promise<readonly string[]> {
+  const place = { ...from.upstream, database: options.database, login: options.superuser };
+  const limit = atMost(deadline, ASK_MS);
+  const rows = await withConnection(place, 'tablespaces', limit, (connection) =>
+    connection.query("SELECT pg_tablespace_location(oid) AS path FROM pg_tablespace WHERE spcname !~ '^pg_'", limit),
+  );
+  return rows
+    .map((row) => String(row['path']))
+    .filter((path) => path.startsWith('/'))
+    .map((path) => mapped(options.basebackupOptions, path));
+}
+
+/** The WAL directory in the arguments of initdb or pg_basebackup, if any. */
+export function walDirectory(args: readonly string[]): readonly string[] {
+  return valuesOf(args, '--waldir').filter((path) => path.startsWith('/'));
+}
+
+/** Applies `--tablespace-mapping=OLD=NEW`. */
+export function mapped(args: readonly string[], path: string): string {
+  const all = [...valuesOf(args, '--tablespace-mapping'), ...valuesOf(args, '-T')];
+  return all.find((value) => value.startsWith(`${path}=`))?.slice(path.length + 1) ?? path;
+}
+
+/** Accepts both `--name=value` and `--name value`. */
+function valuesOf(args: readonly string[], name: string): readonly string[] {
+  return args.flatMap((arg, index) => {
+    if (arg.startsWith(`${name}=`)) return [arg.slice(name.length + 1)];
+    return args[index - 1] === name ? [arg] : [];
+  });
+}
+
+async function noted(options: PostgresOptions): Promise<readonly string[]> {
+  const text = await readIfPresent(fileOf(options));
+  return (text ?? '').split('\0').filter((path) => path.startsWith('/'));
+}
+
+async function write(options: PostgresOptions, paths: readonly string[]): Promise<void> {
+  if (paths.length === 0) return forgetTablespaces(options);
+  await ensureDirectory(options.stateDir, options.runAs);
+  await writeFileIfChanged({ path: fileOf(options), mode: 0o600, owner: options.runAs }, paths.join('\0'));
+}
+
+function fileOf(options: Pick<PostgresOptions, 'stateDir'>): string {
+  return join(options.stateDir, 'clone-tablespaces');
+}

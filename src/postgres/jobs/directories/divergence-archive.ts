@@ -1,0 +1,104 @@
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { DivergenceRecord } from '../../../core/model/divergence-record.ts';
+import { fieldOf, recordFromJson, textField } from '../../../core/layout/fields.ts';
+import { realPath } from '../../access/processes/find-postmaster.ts';
+import { removeAside } from '../../access/data/linked-directories.ts';
+import { nameInStateDir } from '../../access/data/relocate.ts';
+import type { PostgresOptions } from '../../access/base/options.ts';
+import { ensureDirectory, readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
+
+/** How many discarded records stay in the list. Older ones are deleted. */
+const DISCARDED_MAX = 50;
+const ASIDE_SUFFIX = /^\.[a-z]+-[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{6}(-[0-9]+)?$/;
+const ID = /^[0-9]{8}T[0-9]{6}(-[0-9]{1,3})?$/;
+
+/** Outside the data directory, so that it survives rewinds and clones. */
+export function archiveDir(options: PostgresOptions): string {
+  return join(options.stateDir, 'divergence');
+}
+
+export function walDirOf(options: PostgresOptions, id: string): string {
+  return join(archiveDir(options), id);
+}
+
+/** Deletes copies from interrupted attempts. No data was discarded after those. */
+export async function removePartialCopies(options: PostgresOptions): Promise<void> {
+  const names = await readdir(archiveDir(options)).catch(() => []);
+  for (const name of names.filter((each) => each.endsWith('.partial')))
+    await rm(join(archiveDir(options), name), { recursive: true, force: true });
+}
+
+/** Oldest first. Unreadable records are skipped. */
+export async function readRecords(options: PostgresOptions): Promise<readonly DivergenceRecord[]> {
+  const names = await readdir(archiveDir(options)).catch(() => []);
+  const ids = names.filter((name) => name.endsWith('.json')).map((name) => name.slice(0, -'.json'.length));
+  const found = await Promise.all(ids.filter((id) => ID.test(id)).map((id) => readRecord(options, id)));
+  return found.filter((record) => record !== undefined).toSorted((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+export async function readRecord(options: PostgresOptions, id: string): Promise<DivergenceRecord | undefined> {
+  if (!ID.test(id)) return undefined;
+  const text = await readIfPresent(pathOf(options, id));
+  const record = text === undefined ? undefined : recordFromJson(text);
+  return record !== undefined && isRecordOf(record, id) ? record : undefined;
+}
+
+/** Records are written atomically by the agent, so this only checks that the file is one of them. */
+function isRecordOf(value: unknown, id: string): value is DivergenceRecord {
+  if (typeof value !== 'object' || value === null) return false;
+  const record = { ...value };
+  return (
+    textField(record, 'id') === id &&
+    textField(record, 'state') !== undefined &&
+    Array.isArray(fieldOf(record, 'relations'))
+  );
+}
+
+export async function writeRecord(options: PostgresOptions, record: DivergenceRecord): Promise<void> {
+  await ensureDirectory(options.stateDir, options.runAs);
+  await ensureDirectory(archiveDir(options), options.runAs);
+  const target = { path: pathOf(options, record.id), mode: 0o600, owner: options.runAs };
+  await writeFileIfChanged(target, `${JSON.stringify(record, undefined, 2)}\n`);
+}
+
+/** An unused id: the time in seconds, with a counter if that second is taken. */
+export async function newId(options: PostgresOptions): Promise<string> {
+  const moment = options.clock
+    .wallAt()
+    .replace(/[+Z].*$|\.\d+/g, '')
+    .replaceAll(/[:-]/g, '');
+  const taken = new Set((await readRecords(options)).map(({ id }) => id));
+  for (let count = 1; ; count += 1) {
+    const id = count === 1 ? moment : `${moment}-${count}`;
+    if (!taken.has(id)) return id;
+  }
+}
+
+/**
+ * Deletes the saved WAL and the old data directory of a record, and releases its hold on a repair. The record stays in
+ * the list. Returns undefined if there is no such record.
+ */
+export async function discardRecord(options: PostgresOptions, id: string): Promise<DivergenceRecord | undefined> {
+  const record = await readRecord(options, id);
+  if (record === undefined) return undefined;
+  if (record.setAside !== null && isOurs(options, record.setAside)) await removeAside(record.setAside);
+  await rm(walDirOf(options, id), { recursive: true, force: true });
+  const discarded: DivergenceRecord = { ...record, kept: null, setAside: null, state: 'discarded' };
+  await writeRecord(options, discarded);
+  const old = (await readRecords(options)).filter(({ state }) => state === 'discarded');
+  for (const each of old.slice(0, Math.max(0, old.length - DISCARDED_MAX))) await removeFile(pathOf(options, each.id));
+  return discarded;
+}
+
+/** Whether the agent set this directory aside: `NAME.WORK-TIME`, beside the data directory or in the state directory. */
+export function isOurs(options: PostgresOptions, path: string): boolean {
+  const dataDir = realPath(options.dataDir);
+  return [dataDir, nameInStateDir(options, dataDir)].some(
+    (name) => path.startsWith(name) && ASIDE_SUFFIX.test(path.slice(name.length)),
+  );
+}
+
+function pathOf(options: PostgresOptions, id: string): string {
+  return join(archiveDir(options), `${id}.json`);
+}

@@ -1,0 +1,32 @@
+// The data directories that this member has set aside.
+import { readdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
+import { nameInStateDir } from '../../access/data/relocate.ts';
+import { JobFailure } from '../../access/base/job-failure.ts';
+import type { PostgresOptions } from '../../access/base/options.ts';
+import { isOurs } from './divergence-archive.ts';
+
+/** How many old data directories are kept before an operator has to discard some. */
+const SET_ASIDE_MAX = 3;
+
+/** The paths, without suffix, at which old data directories are kept. */
+export function namesOf(options: PostgresOptions, dataDir: string): readonly string[] {
+  return [dataDir, nameInStateDir(options, dataDir)];
+}
+
+export async function earlierCopies(options: PostgresOptions, dataDir: string) {
+  const all: string[] = [];
+  for (const parent of namesOf(options, dataDir).map((name) => dirname(name))) {
+    const names = await readdir(parent).catch(() => []);
+    all.push(...names.map((name) => join(parent, name)).filter((path) => isOurs(options, path)));
+  }
+  const clones = all.filter((path) => /\.clone-[0-9T-]+$/.test(path));
+  return { clones, others: all.filter((path) => !clones.includes(path)) };
+}
+
+export async function assertBelowLimit(options: PostgresOptions, dataDir: string): Promise<void> {
+  const { others } = await earlierCopies(options, dataDir);
+  if (others.length < SET_ASIDE_MAX) return;
+  throw new JobFailure(POSTGRES_ERRORS.tooManySetAside({ count: others.length, paths: others.join(', ') }));
+}

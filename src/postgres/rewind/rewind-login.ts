@@ -1,7 +1,0 @@
-import type { Login } from '../options.ts';
-import type { JobContext } from '../jobs/job-context.ts';
-
-export function rewindLogin(context: JobContext): Login {
-  const { rewind: login, superuser } = context.options;
-  return login !== undefined && context.binaries.majorVersion >= 11 ? login : superuser;
-}
