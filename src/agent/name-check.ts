@@ -1,3 +1,4 @@
+import { backOffMs } from '../core/model/back-off.ts';
 import { keysBelow } from '../core/layout/keys.ts';
 import { slotNameOf } from '../core/layout/slot-name.ts';
 import { decodeMember } from '../core/layout/member-key.ts';
@@ -31,7 +32,7 @@ const againMsMax = 10_000;
 export async function checkName(check: NameCheck): Promise<void> {
   const { store, log, name, isOver, sleep } = check;
   const { members } = keysBelow(check.storePrefix);
-  for (let againMs = 500; !isOver(); againMs = Math.min(againMs * 2, againMsMax)) {
+  for (let attempt = 1; !isOver(); attempt += 1) {
     const answer = await store.range(members, { budgetMs: readMs });
     if (answer.kind === 'ok') {
       refuseSlotClash(
@@ -42,7 +43,7 @@ export async function checkName(check: NameCheck): Promise<void> {
     }
     if (isLoginRefusal(answer)) throw new Refusal(AGENT_ERRORS.etcdLoginRefused({ detail: answer.why }));
     log.log('WARNING', `waiting on etcd: ${answer.why}`);
-    await sleep(againMs);
+    await sleep(backOffMs(attempt, 500, againMsMax));
   }
 }
 

@@ -1,5 +1,6 @@
 // A watch across all endpoints. After a broken connection it resumes on another endpoint from the last delivered change. If changes
 // may have been lost or the endpoint hangs, the watch ends and its owner reads all keys again.
+import { backOffMs } from '../core/model/back-off.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import type { Revision, Watch, WatchEvent, WatchSink } from '../ports/store.ts';
 import { EndpointProbe, livenessCheck, freshnessCheck } from './endpoint-probe.ts';
@@ -133,7 +134,7 @@ export class EtcdWatch implements Watch {
     if (clock.bootMs() - this.#openedAtMs >= PROVEN_MS) this.#breaks = 0;
     this.#breaks += 1;
     if (this.#breaks >= Math.max(BREAKS_PER_ENDPOINT * rotation.size, BREAKS_MIN)) return this.#end('broken', why);
-    const pauseMs = Math.min(PAUSE_MS_FIRST * 2 ** (this.#breaks - 1), PAUSE_MS_MAX);
+    const pauseMs = backOffMs(this.#breaks, PAUSE_MS_FIRST, PAUSE_MS_MAX);
     this.#cancelPause = clock.after(pauseMs, () => this.#connect());
   }
 

@@ -1,5 +1,6 @@
 // Divides the timeout of one call among the endpoints, starting with the preferred one, so that a hung endpoint leaves time for the
 // others. An endpoint that fails is no longer preferred, and one that answers in its place is.
+import { backOffMs } from '../core/model/back-off.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
 import { isElection } from './gateway-error.ts';
 import type { Gateway } from './gateway.ts';
@@ -109,7 +110,7 @@ export class Rotation {
       }
       const leftMs = state.endMs - this.#clock.bootMs();
       if (leftMs < LEFT_MS_MIN) break;
-      const late = await this.#orLate(state, Math.min(PAUSE_MS_FIRST * 2 ** round, PAUSE_MS_MAX, leftMs / 2));
+      const late = await this.#orLate(state, Math.min(backOffMs(round + 1, PAUSE_MS_FIRST, PAUSE_MS_MAX), leftMs / 2));
       if (late?.kind === 'final') return late;
     }
     return this.#spent(state);

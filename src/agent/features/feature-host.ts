@@ -1,5 +1,6 @@
 // Supervises the feature host. It runs while a feature is configured or in use, and is restarted with backoff.
 import { isDeepStrictEqual } from 'node:util';
+import { backOffMs } from '../../core/model/back-off.ts';
 import { Allowance } from '../../api/http/allowance.ts';
 import { exposition, metricsOf } from '../../api/metrics/exposition.ts';
 import { isFeatureConfigured } from '../../config/features/feature-settings.ts';
@@ -211,7 +212,7 @@ export class FeatureHost implements FeatureApi {
     this.#exits += 1;
     this.#loop.noteExit(why, clock.bootMs());
     this.#run = undefined;
-    const delayMs = Math.min(RESTART_FIRST_MS * 2 ** (this.#failures - 1), RESTART_MAX_MS);
+    const delayMs = backOffMs(this.#failures, RESTART_FIRST_MS, RESTART_MAX_MS);
     this.#restart = { atMs: clock.bootMs() + delayMs, why };
     logProblem(log, 'WARNING', HOST_ERRORS.exited({ detail: why, seconds: delayMs / 1000 }));
     this.#checkIn(delayMs);

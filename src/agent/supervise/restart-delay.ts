@@ -1,3 +1,5 @@
+import { backOffMs } from '../../core/model/back-off.ts';
+
 const stepMs = 100;
 const delayMsMax = 30_000;
 /** A crash after this much uptime does not count as a startup failure. */
@@ -8,5 +10,5 @@ export const steadyMs = 60_000;
  * counts the consecutive crashes since the agent last ran for `steadyMs`.
  */
 export function restartDelayMs(crashes: number): number {
-  return crashes <= 1 ? 0 : Math.min(stepMs * 2 ** (crashes - 2), delayMsMax);
+  return backOffMs(crashes - 1, stepMs, delayMsMax);
 }

@@ -1,3 +1,4 @@
+import { backOffMs } from '../model/back-off.ts';
 import { SLOW_WORK_MS } from '../model/long-work.ts';
 
 /** Timeouts, intervals and retry limits of the decision rules. Times are in milliseconds. */
@@ -201,5 +202,5 @@ export const LIMITS = {
 } as const;
 
 export function holdOffMs(tries: number): number {
-  return Math.min(LIMITS.holdOffMs * 2 ** Math.max(0, tries - 1), LIMITS.holdOffMaxMs);
+  return backOffMs(Math.max(1, tries), LIMITS.holdOffMs, LIMITS.holdOffMaxMs);
 }

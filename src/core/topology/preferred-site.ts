@@ -1,4 +1,5 @@
 // Decides when the leader requests a switchover to `kornak.preferred_site`.
+import { backOffMs } from '../model/back-off.ts';
 import type { ClusterView, FailoverRequest, Member } from '../model/cluster.ts';
 import type { Observation } from '../model/observation.ts';
 import { known } from '../model/seen.ts';
@@ -54,7 +55,7 @@ export function afterAttempt({ attempts }: SiteReturn): SiteReturn {
 }
 
 function waitMs({ attempts }: SiteReturn, { preferredSiteDelayMs: delayMs }: DynamicConfig): number {
-  return Math.max(delayMs, Math.min(delayMs * 2 ** attempts, BACKOFF_MAX_MS));
+  return Math.max(delayMs, backOffMs(attempts + 1, delayMs, BACKOFF_MAX_MS));
 }
 
 /** A leader without a site may be in the preferred one already. */

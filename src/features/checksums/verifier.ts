@@ -1,5 +1,6 @@
 // Runs this member's checksum passes, and keeps its record in etcd. See docs/adr/0069-checksum-passes.md.
 import { isDeepStrictEqual } from 'node:util';
+import { backOffMs } from '../../core/model/back-off.ts';
 import { sizeText } from '../../core/model/units.ts';
 import { directoryId, hasChecksumFailures } from '../../postgres/observe/health/checksum-failures.ts';
 import { recordPassDamage } from '../../postgres/observe/health/known-damage.ts';
@@ -95,7 +96,7 @@ export class Verifier {
       if (nowMs >= this.#recheckAtMs) await this.#recheck();
       if (nowMs >= this.#retryAtMs) await this.#passIfDue();
     } catch (error) {
-      const pauseMs = Math.min(RETRY_MS.first * 2 ** Math.max(0, this.#failures - 1), RETRY_MS.max);
+      const pauseMs = backOffMs(Math.max(1, this.#failures), RETRY_MS.first, RETRY_MS.max);
       this.#retryAtMs = context.clock.bootMs() + Math.min(pauseMs, context.settings().intervalMs / 2);
       const record = this.#record;
       const reason = errorText(error);

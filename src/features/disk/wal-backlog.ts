@@ -1,6 +1,7 @@
 // Removes the WAL that a nearly full disk no longer needs, and reads what the archiver has dropped.
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { backOffMs } from '../../core/model/back-off.ts';
 import { backupDirOf } from '../../config/features/backup-commands.ts';
 import { volumeOf } from '../../system/disk-space.ts';
 import { readIfPresent } from '../../system/write-file.ts';
@@ -41,7 +42,7 @@ export class WalRemover {
   readonly #signal: AbortSignal;
   readonly #measure: typeof volumeOf;
   /** The last checkpoint. It was futile if this segment is still the oldest. */
-  #last: { readonly oldest: string; readonly pauseMs: number; readonly untilMs: number } | undefined;
+  #last: { readonly oldest: string; readonly attempts: number; readonly untilMs: number } | undefined;
 
   constructor(member: Pick<LocalMember, 'dataDir' | 'sql' | 'status'>, signal: AbortSignal, measure = volumeOf) {
     this.#member = member;
@@ -63,8 +64,8 @@ export class WalRemover {
   #takesTurn({ oldest, is_primary: isPrimary }: Removable, nowMs: number): boolean {
     const futile = isPrimary && this.#last?.oldest === oldest ? this.#last : undefined;
     if (futile !== undefined && nowMs < futile.untilMs) return false;
-    const pauseMs = futile === undefined ? PAUSE_MS.first : Math.min(2 * futile.pauseMs, PAUSE_MS.max);
-    this.#last = { oldest, pauseMs, untilMs: nowMs + pauseMs };
+    const attempts = (futile?.attempts ?? 0) + 1;
+    this.#last = { oldest, attempts, untilMs: nowMs + backOffMs(attempts, PAUSE_MS.first, PAUSE_MS.max) };
     return true;
   }
 }

@@ -1,4 +1,5 @@
 // Starts and stops one feature as its settings and requests require.
+import { backOffMs } from '../../core/model/back-off.ts';
 import { type FeatureSources, featureSettingsOf, isFeatureConfigured } from '../../config/features/feature-settings.ts';
 import type { FeatureName, FeatureSettings } from '../../config/features/index.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
@@ -97,7 +98,7 @@ export class FeatureSlot {
       });
     } catch (error) {
       this.#stopping = feature?.stop() ?? this.#stopping;
-      this.#retryAtMs = this.#shared.clock.bootMs() + Math.min(RETRY_FIRST_MS * 2 ** this.#failures, RETRY_MAX_MS);
+      this.#retryAtMs = this.#shared.clock.bootMs() + backOffMs(this.#failures + 1, RETRY_FIRST_MS, RETRY_MAX_MS);
       this.#failures += 1;
       logFailure(this.#shared.log, this.#name, error);
       throw error;

@@ -1,4 +1,5 @@
 // Chooses the member that probes. A replica is preferred: it sees the primary fail, and spares it the client's half of each login.
+import { backOffMs } from '../../core/model/back-off.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import { type FeatureContext, type HeldKey, JITTER_MS, type LocalMember } from '../feature.ts';
@@ -30,7 +31,7 @@ export class Duty {
   readonly #member: LocalMember;
   #held: HeldKey | undefined;
   /** The last offer, until another member accepts one. */
-  #offer: { readonly replicas: string; readonly atMs: number; readonly waitMs: number } | undefined;
+  #offer: { readonly replicas: string; readonly atMs: number; readonly count: number } | undefined;
   #vacantSinceMs: number | undefined;
   /** On the wall clock. */
   #probedUntilMs = 0;
@@ -75,8 +76,8 @@ export class Duty {
   #startOffer(view: ClusterView): boolean {
     const [replicas, atMs] = [streamingReplicas(view).join(), this.#context.clock.bootMs()];
     const last = this.#offer?.replicas === replicas ? this.#offer : undefined;
-    if (last !== undefined && atMs - last.atMs < last.waitMs) return false;
-    this.#offer = { replicas, atMs, waitMs: last ? Math.min(2 * last.waitMs, OFFER_MAX_MS) : OFFER_FIRST_MS };
+    if (last !== undefined && atMs - last.atMs < backOffMs(last.count, OFFER_FIRST_MS, OFFER_MAX_MS)) return false;
+    this.#offer = { replicas, atMs, count: (last?.count ?? 0) + 1 };
     return true;
   }
 

@@ -1,6 +1,7 @@
 // One node's part in a maintenance window. The process can end after any write: the next one continues from the node's state file and
 // the operation record. See docs/operate/updates.md.
 import { isDeepStrictEqual } from 'node:util';
+import { backOffMs } from '../../core/model/back-off.ts';
 import type { RunningOperation } from '../../client/record/operation.ts';
 import type { Operations } from '../../client/record/operations.ts';
 import { oneLine } from '../../core/layout/one-line.ts';
@@ -73,7 +74,7 @@ const PACKAGE_ALERTS = ['library_unloadable', 'outdated_binary'];
 
 /** Returns false if it leaves work that it could not finish. */
 export async function runWindow(node: WindowNode): Promise<boolean> {
-  const retry = { atMs: 0, delayMs: RETRY_MS.first };
+  const retry = { atMs: 0, attempts: 0 };
   for (let workedMs = node.nowMs(); ; await node.sleep(POLL_MS)) {
     const settings = await node.settings();
     if (settings === undefined) return true;
@@ -104,7 +105,7 @@ class Cycle {
     this.#state = state;
   }
 
-  async run(retry: { atMs: number; delayMs: number }): Promise<'halt' | void> {
+  async run(retry: { atMs: number; attempts: number }): Promise<'halt' | void> {
     const node = this.#node;
     const situation = await this.#exchange();
     const decision = decideRound(situation);
@@ -120,8 +121,8 @@ class Cycle {
     }
     if (node.nowMs() < retry.atMs) return undefined;
     return this.#begin(situation).finally(() => {
-      retry.atMs = node.nowMs() + retry.delayMs;
-      retry.delayMs = Math.min(2 * retry.delayMs, RETRY_MS.last);
+      retry.attempts += 1;
+      retry.atMs = node.nowMs() + backOffMs(retry.attempts, RETRY_MS.first, RETRY_MS.last);
     });
   }
 

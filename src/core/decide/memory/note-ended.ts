@@ -1,3 +1,4 @@
+import { backOffMs } from '../../model/back-off.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
@@ -239,7 +240,7 @@ function noteOtherJob(mem: Memory, ended: FinishedJob): Noted {
 function noteCopy(mem: Memory, ended: FinishedJob): Noted {
   const wasLongAgo = ended.startedMs - mem.slots.copyHoldOffMs > LIMITS.copyPauseMaxMs;
   const copies = wasLongAgo ? 1 : mem.slots.copies + 1;
-  const pauseMs = Math.min(LIMITS.copyPauseMs * 2 ** (copies - 1), LIMITS.copyPauseMaxMs);
+  const pauseMs = backOffMs(copies, LIMITS.copyPauseMs, LIMITS.copyPauseMaxMs);
   const slots = { ...mem.slots, copies, copyHoldOffMs: ended.endedMs + pauseMs, copyWantedMs: undefined };
   const events = failure(ended) === undefined ? [event('slots.copied', copiedText(ended), ended)] : [failed(ended)];
   return { memory: { ...mem, slots }, events };

@@ -1,3 +1,4 @@
+import { backOffMs } from '../../../core/model/back-off.ts';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
 import { problemFields } from '../../../errors/problem.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -216,7 +217,7 @@ export class Outbox {
     const earlier = this.#failures ?? { count: 0, firstMs: clock.bootMs(), since: clock.wallAt() };
     this.#failures = { ...earlier, count: earlier.count + 1, error };
     for (const entry of entries) {
-      entry.retryAtMs = clock.bootMs() + Math.min(RETRY_FIRST_MS * 2 ** entry.failures, RETRY_MAX_MS);
+      entry.retryAtMs = clock.bootMs() + backOffMs(entry.failures + 1, RETRY_FIRST_MS, RETRY_MAX_MS);
       entry.failures += 1;
     }
   }

@@ -1,4 +1,5 @@
 // The runs that nobody asks for: schedules, the first backup, a backup after a gap, and an expiry that had to wait.
+import { backOffMs } from '../../../core/model/back-off.ts';
 import { isScheduleDeferred, runIfDue } from '../../schedule.ts';
 import type { Inspection } from '../archive/inspect.ts';
 import { isSuspended, needsFullBackup } from '../archive/suspension.ts';
@@ -93,7 +94,7 @@ export class Automatic {
     if (clock.bootMs() < need.notBeforeMs) return;
     await runAutomatically(this.#service, 'backup', (operation) => takeBackup(operation, { type: 'diff' }));
     if (reason === 'gap') this.#repairedAtMs = clock.bootMs();
-    need.notBeforeMs = clock.bootMs() + Math.min(RETRY_MS.first * 2 ** need.attempts, RETRY_MS.max);
+    need.notBeforeMs = clock.bootMs() + backOffMs(need.attempts + 1, RETRY_MS.first, RETRY_MS.max);
     need.attempts += 1;
   }
 }

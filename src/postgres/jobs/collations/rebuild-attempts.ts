@@ -1,3 +1,4 @@
+import { backOffMs } from '../../../core/model/back-off.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { Findings } from '../../observe/fitness/compatibility-watch.ts';
 import { reasonOf } from '../../access/base/job-failure.ts';
@@ -39,7 +40,7 @@ export class RebuildAttempts {
   }
 
   startIfDue(work: (run: Rebuild) => Promise<void>, found: Findings): void {
-    const pauseMs = Math.min(RETRY_MS.first * 2 ** Math.max(0, this.#failures - 1), RETRY_MS.max);
+    const pauseMs = backOffMs(Math.max(1, this.#failures), RETRY_MS.first, RETRY_MS.max);
     if (this.#running === undefined && this.#options.clock.bootMs() >= this.#endedMs + pauseMs)
       void this.#attempt(work, found);
   }

@@ -1,5 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { backOffMs } from '../../../core/model/back-off.ts';
 import type { ServerTrouble } from '../../../core/model/healing.ts';
 import type { ControlData, LocalPostgres, StandbyStatus } from '../../../core/model/local-postgres.ts';
 import { lsnToText, maxLsn } from '../../../core/model/lsn.ts';
@@ -23,7 +24,7 @@ interface Stall {
   /** Changes when the standby makes progress, restarts or gets another upstream. */
   readonly key: string;
   dueMs: number;
-  pauseMs: number;
+  probes: number;
   /** Replay has asked for more WAL at this position, so it is not merely paused or delayed. */
   hasWaited: boolean;
   trouble: ServerTrouble | undefined;
@@ -80,7 +81,7 @@ export class StallWatch {
   #stallAt(key: string): Stall {
     if (this.#stall?.key === key) return this.#stall;
     const dueMs = this.#options.clock.bootMs() + STALLED_MS;
-    this.#stall = { key, dueMs, pauseMs: PAUSE_MS_MIN, hasWaited: false, trouble: undefined };
+    this.#stall = { key, dueMs, probes: 0, hasWaited: false, trouble: undefined };
     return this.#stall;
   }
 
@@ -90,8 +91,8 @@ export class StallWatch {
     const need = await pending.catch(() => undefined);
     stall.trouble = need && (await probeUpstream(this.#options, need, deadlineIn(clock, PROBE_MS)));
     stall.damage = need && stall.trouble === undefined ? await damageOf(this.#options, need) : undefined;
-    stall.dueMs = clock.bootMs() + stall.pauseMs;
-    stall.pauseMs = Math.min(2 * stall.pauseMs, PAUSE_MS_MAX);
+    stall.probes += 1;
+    stall.dueMs = clock.bootMs() + backOffMs(stall.probes, PAUSE_MS_MIN, PAUSE_MS_MAX);
     this.#isProbing = false;
   }
 }
