@@ -26,8 +26,9 @@ export class StalledPools {
   }
 }
 
+/** The time grows when a transaction ends. The count of PgBouncer 1.18 includes those that never got a server. */
 function progressOf({ database, user }: JsonRecord, stats: readonly JsonRecord[]): string {
-  return JSON.stringify([database, user, stats.find((row) => row['database'] === database)?.['total_xact_count']]);
+  return JSON.stringify([database, user, stats.find((row) => row['database'] === database)?.['total_xact_time']]);
 }
 
 /** The time of the last request distinguishes a client that has kept its server from one that has got it again. */
