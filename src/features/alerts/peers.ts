@@ -5,6 +5,8 @@ import { addressesOf } from './ledger/roster.ts';
 import { fetchReport, type Report, type ReportQuery } from './report.ts';
 
 const FETCH_MS = 1_500;
+/** Finding out who is unreachable can take this long, so an answer of this age may be the newer fact. */
+const RECENT_MS = 5_000;
 
 type PeerContext = Pick<FeatureContext, 'name' | 'member' | 'callApi' | 'clock'>;
 
@@ -17,6 +19,7 @@ export class Peers {
   readonly #ledger: () => Ledger;
   readonly #merge: (other: Ledger) => void;
   readonly #reports = new Map<string, Report>();
+  readonly #answeredMs = new WeakMap<Report, number>();
   #exchangedMs = -Infinity;
   #askedMs = -Infinity;
 
@@ -54,7 +57,9 @@ export class Peers {
   /** Fetches every report, except from `skipped`. With `hasNews`, each member also fetches this one's. */
   async exchange(skipped: readonly string[], hasNews = false): Promise<void> {
     const startMs = this.#context.clock.bootMs();
-    const asked = this.#others().filter(({ name }) => !skipped.includes(name));
+    // A member that has just been reconnected would otherwise take itself for the only sender.
+    const isOutdated = skipped.some((name) => this.#hasAnsweredAfter(name, startMs - RECENT_MS));
+    const asked = this.#others().filter(({ name }) => isOutdated || !skipped.includes(name));
     for (const name of this.#reports.keys()) if (!asked.some((each) => each.name === name)) this.#reports.delete(name);
     await Promise.all(asked.map((member) => this.#fetch(member, hasNews ? { pull: this.#context.name } : {})));
     this.#askedMs = Math.max(this.#askedMs, startMs);
@@ -67,18 +72,25 @@ export class Peers {
     if (member !== undefined) await this.#fetch(member, {});
   }
 
+  #hasAnsweredAfter(name: string, ms: number): boolean {
+    const report = this.#reports.get(name);
+    return report !== undefined && (this.#answeredMs.get(report) ?? ms) > ms;
+  }
+
   #others(): readonly KnownMember[] {
     return addressesOf(this.#ledger()).filter(({ name }) => name !== this.#context.name);
   }
 
   async #fetch(member: KnownMember, query: ReportQuery): Promise<void> {
+    const startMs = this.#context.clock.bootMs();
     const report = await fetchReport(member.apiUrl, periodic(this.#context.callApi), query, FETCH_MS);
     // The address of a removed member may belong to another cluster by now.
     if ('why' in report || report.member !== member.name || !this.#isSameCluster(report.ledger)) {
-      this.#reports.delete(member.name);
+      if (!this.#hasAnsweredAfter(member.name, startMs)) this.#reports.delete(member.name);
       return;
     }
     this.#reports.set(member.name, report);
+    this.#answeredMs.set(report, this.#context.clock.bootMs());
     this.#merge(report.ledger);
   }
 

@@ -14,14 +14,14 @@ const PATIENT = { timeout: 10_000 };
 async function setUp(view = healthyView()) {
   const http = await startHttpReceiver();
   onTestFinished(() => http.close());
-  /** A request to a member in `away` fails when its promise resolves. */
-  const world = { nowMs: 0, away: new Map<string, Promise<unknown>>() };
+  /** A request for the report of a member in `away` fails when its promise resolves. With `isCutOff`, any request does. */
+  const world = { nowMs: 0, isCutOff: false, away: new Map<string, Promise<unknown>>() };
   const context = alertContext({ channels: [{ webhook: { url: `${http.url}/hook` } }] }, () => world.nowMs, view);
   const callApi = async (call: { url: string }): Promise<object> => {
     const { hostname, pathname, searchParams } = new URL(call.url);
-    if (!pathname.endsWith('/report')) return context.callApi(call);
-    const failure = world.away.get(hostname);
+    const failure = world.isCutOff || pathname.endsWith('/report') ? world.away.get(hostname) : undefined;
     if (failure !== undefined) return failure.then(() => ({ kind: 'failed', why: 'no answer' }));
+    if (!pathname.endsWith('/report')) return context.callApi(call);
     const [other, pull] = [members[hostname as 'a'], searchParams.get('pull')];
     if (pull !== null) await other.pull(pull);
     return { kind: 'answered', status: 200, body: JSON.stringify(other.report()) };
@@ -58,6 +58,20 @@ function fireOn(alerting: Alerting): Promise<void> {
 test('a member does not take the turn of one that has just returned', async () => {
   const { world, senders, a, b, c } = await setUp();
   world.away.set('a', Promise.resolve());
+  await b.catchUp(0);
+  world.away.clear();
+  await fireOn(c);
+  expect(await senders(a, b)).toEqual(['a']);
+});
+
+test('a member that was cut off a moment ago waits its turn again', async () => {
+  // Without an address, nobody tries to log in to the silent leader.
+  const members = [member('a', { role: 'primary', connUrl: undefined }), ...healthyView().members.slice(1)];
+  const { world, run, senders, a, b, c } = await setUp(healthyView({ members }));
+  world.nowMs += 10_000;
+  world.isCutOff = true;
+  for (const name of ['a', 'c']) world.away.set(name, Promise.resolve());
+  await run(1, b);
   await b.catchUp(0);
   world.away.clear();
   await fireOn(c);
