@@ -6,7 +6,7 @@ import { missingRows } from '../../src/local/writer/missing-rows.ts';
 import { DriverLab, VIRTUAL_IP } from '../drivers/driver-lab.ts';
 import { type InstalledCluster, installedMissing } from '../installed/cluster.ts';
 import { type InstalledNode, OPERATOR_DIR } from '../installed/node.ts';
-import { PAGER_CHANNEL, startPager } from '../shop/pager.ts';
+import { type Page, PAGER_CHANNEL, startPager } from '../shop/pager.ts';
 import { type DiskLimit, LimitedDisk, limitedDisksMissing } from './limited-disk.ts';
 import { type Traffic, type Visit, Visitors } from './visitors.ts';
 
@@ -43,6 +43,7 @@ export class BusyShop {
   readonly lab: DriverLab;
   readonly cluster: InstalledCluster;
   readonly size: ShopSize;
+  readonly pages: () => readonly Page[];
   readonly #disks: ReadonlyMap<InstalledNode, LimitedDisk>;
   #stock: Traffic['stock'];
   #isFrozen = false;
@@ -65,7 +66,6 @@ export class BusyShop {
     let lab: DriverLab | undefined;
     try {
       lab = await DriverLab.create({ checkout, beforeBoot, more: `${PAGER_CHANNEL}\n${ARCHIVE}` }, parameters);
-      startPager(lab.cluster);
       const shop = new BusyShop(lab, size, disks);
       await shop.#sql('CREATE EXTENSION pg_prewarm');
       await shop.#sql('CREATE EXTENSION IF NOT EXISTS pg_stat_statements', 'postgres');
@@ -83,6 +83,7 @@ export class BusyShop {
     this.lab = lab;
     this.cluster = lab.cluster;
     this.size = size;
+    this.pages = startPager(lab.cluster);
     this.#disks = disks;
   }
 

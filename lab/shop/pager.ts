@@ -17,6 +17,7 @@ export interface Page {
   readonly alert: string;
   readonly severity: string;
   readonly status: string;
+  readonly summary: string;
 }
 
 /** Runs until the cluster is removed. Returns a function that lists the messages so far, except those that resolve an alert. */

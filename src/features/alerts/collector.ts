@@ -10,6 +10,7 @@ import { collectMemberFacts } from '../health/facts/collect.ts';
 import { INSPECT, type VirtualIpFacts } from '../health/facts/inspection.ts';
 import type { MemberFacts } from '../health/facts/member-facts.ts';
 import type { ServedCertificate } from '../health/facts/served-certificate.ts';
+import { CURRENT_TRENDS } from '../health/facts/trends.ts';
 import { unmanagedPrimaries } from '../health/facts/unmanaged-primaries.ts';
 import { inspectVirtualIp, virtualIpAgeMs } from '../health/facts/virtual-ip.ts';
 import type { MemberSnapshot, Snapshot } from '../health/snapshot.ts';
@@ -54,9 +55,11 @@ export class Collector {
 
   get readings(): Readings {
     const { view, isCurrent } = this.#context.cluster();
-    // The keys of the routers and the probe are in memory, so they are always up to date.
+    const trends = this.#context.member && CURRENT_TRENDS.get(this.#context.member);
+    // The trends, and the keys of the routers and the probe, are in memory, so they are always up to date.
     return {
       ...this.#readings,
+      members: (this.#readings.members ?? []).map((it) => (it.facts ? { ...it, facts: { ...it.facts, trends } } : it)),
       routing: isCurrent ? routingStatus(this.#context.keysOf('routing'), view) : undefined,
       clientProbe: currentProbeStatus(this.#context),
     };

@@ -1,6 +1,7 @@
 // The catalog of conditions. The alerts, doctor, check, the dashboard and the Prometheus rules only present what it detects. The names
 // appear in notifications, metrics and silences, and are the anchors of the runbook.
 import { type Condition, SEVERITIES, type Severity } from './condition.ts';
+import { APPLICATION_CONDITIONS } from './conditions/applications.ts';
 import { BACKUP_CONDITIONS } from './conditions/backups.ts';
 import { CANDIDATE_CONDITIONS } from './conditions/candidates.ts';
 import { CERTIFICATE_CONDITIONS, EXPIRED_CERTIFICATE_CONDITIONS } from './conditions/certificates.ts';
@@ -64,6 +65,7 @@ const DECLARED = {
   ...PROXY_CONDITIONS,
   ...VIRTUAL_IP_CONDITIONS,
   ...CLIENT_PROBE_CONDITIONS,
+  ...APPLICATION_CONDITIONS,
   ...DISK_SPACE_CONDITIONS,
   ...STORAGE_CONDITIONS,
   ...SET_ASIDE_CONDITIONS,

@@ -39,7 +39,15 @@ const MEMBER_LOAD = z.object({
   ),
   /** For how long the sessions were sampled in each step of the period before. */
   sampled_before: z.array(z.object({ at_ms: z.number(), is_leader: z.boolean(), sampled_ms: z.number() })),
-  marks: z.array(z.object({ at_ms: z.number(), end_ms: z.number().optional(), kind: z.string(), text: z.string() })),
+  marks: z.array(
+    z.object({
+      at_ms: z.number(),
+      end_ms: z.number().optional(),
+      kind: z.string(),
+      text: z.string(),
+      is_delegated: z.boolean().optional(),
+    }),
+  ),
   /** Why new history stays in memory. */
   unsaved: z.string().optional(),
   /** pg_stat_statements is not set up. */

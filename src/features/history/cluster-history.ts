@@ -22,6 +22,8 @@ export interface LoadRequest extends Period {
   /** Only one member was chosen, so the leader's history is not expected. */
   readonly isOneMember: boolean;
   readonly database?: string | undefined;
+  /** How long a member may take to answer. */
+  readonly budgetMs?: number;
 }
 
 const BUDGET_MS = 10_000;
@@ -30,7 +32,7 @@ const NEXT_STEP_MS = 5_000;
 export async function clusterLoad(source: HistorySource, request: LoadRequest): Promise<LoadReport> {
   const steps = keptSteps(request);
   const params = { ...steps, database: request.database };
-  const { answers, notes } = await askAll(source, { ...HISTORY_API.load, params });
+  const { answers, notes } = await askAll(source, { ...HISTORY_API.load, params }, request.budgetMs);
   const loads = answers.map(({ name, body }) => ({ ...body, name }));
   const report = loadReport(loads, steps, Date.now(), request.isOneMember);
   return { ...report, notes: [...notes, ...report.notes] };
@@ -96,11 +98,12 @@ async function samplesIn(source: HistorySource, steps: Steps): Promise<readonly 
 async function askAll<Body>(
   source: HistorySource,
   call: FeatureCall<Body>,
+  budgetMs = BUDGET_MS,
 ): Promise<{ answers: readonly { name: string; body: Body }[]; notes: readonly string[] }> {
   const failures = new Map<string, Refusal>();
   const ask = async (member: Member) => {
     try {
-      return [{ name: member.name, body: await callFeature(source, member, { ...call, budgetMs: BUDGET_MS }) }];
+      return [{ name: member.name, body: await callFeature(source, member, { ...call, budgetMs }) }];
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       failures.set(member.name, error);

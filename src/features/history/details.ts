@@ -41,6 +41,9 @@ export type Count =
   | 'full_ms'
   /** The part of the idle time in transactions that was in long pauses. */
   | 'paused_ms'
+  /** The time of the sessions that served an application's request, and the part of it in waits for locks. Kornak 0.8 lacks both. */
+  | 'request_ms'
+  | 'blocked_ms'
   /** The number of calls of all statements. */
   | 'calls'
   /** The sum over the clients that waited in PgBouncer. Only the leader counts them. */

@@ -7,6 +7,8 @@ interface ErrorKind {
   readonly hint: string;
   /** Slowness causes it, so another finding is usually its cause. */
   readonly isEffect?: true;
+  /** Healthy applications, bulk loads and port scanners cause it too. */
+  readonly mayBeRoutine?: true;
 }
 
 /** The first match applies. The names are stored. */
@@ -27,7 +29,9 @@ const ERROR_KINDS = {
       /authentication failed|^no pg_hba\.conf entry|^pg_hba\.conf rejects|^(role|database) .* does not exist|not permitted to log in/,
     reason: 'a login was refused',
     hint: 'Look for a changed password, role or pg_hba.conf.',
+    mayBeRoutine: true,
   },
+  // Only Kornak 0.8 counted these.
   unavailable: {
     pattern: /^the database system is /,
     reason: 'PostgreSQL was starting, stopping or recovering',
@@ -42,6 +46,7 @@ const ERROR_KINDS = {
     pattern: /^could not serialize access/,
     reason: 'concurrent transactions could not be serialized',
     hint: 'They change the same rows at the isolation level REPEATABLE READ or SERIALIZABLE. Shorten them, and retry.',
+    mayBeRoutine: true,
   },
   recovery: {
     pattern: /due to conflict with recovery/,
@@ -105,8 +110,9 @@ const ERROR_KINDS = {
     pattern: /violates .*constraint/,
     reason: 'a constraint was violated',
     hint: 'Look for a new constraint, for retries, or for a sequence that is behind its table.',
+    mayBeRoutine: true,
   },
-  other: { pattern: /(?:)/, reason: 'of errors of another kind', hint: '' },
+  other: { pattern: /(?:)/, reason: 'of errors of another kind', hint: '', mayBeRoutine: true },
 } as const satisfies Record<string, ErrorKind>;
 
 export function errorKindOf(message: string): string {

@@ -47,6 +47,8 @@ export interface Mark {
   /** `failover`, `switchover`, `settings`, `alert`, or the kind of an operation. */
   readonly kind: string;
   readonly text: string;
+  /** The primary has handed this backup or drill to the replica that the text names. */
+  readonly is_delegated?: boolean | undefined;
 }
 
 /** A session at the head of a lock queue. */
@@ -125,6 +127,7 @@ export interface LoadFinding {
   readonly kind:
     | Change
     | 'busiest'
+    | 'maintenance'
     | 'spill'
     | 'snapshot'
     | 'traffic'

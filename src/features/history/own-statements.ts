@@ -1,5 +1,13 @@
 import { PROBE_NAME } from '../../config/features/probe.ts';
 import { AUTH_USER } from '../routing/pgbouncer/auth-sql.ts';
+import type { LogEntry } from './record/log-entries.ts';
+
+/** `[[:<:]]` is the start of a word. */
+const ABOUT_THE_SERVER = [
+  `[[:<:]](pg_(?!sleep|notify|temp|(try_)?advisory)|current_setting|set_config|${PROBE_NAME}|${AUTH_USER})`,
+  '[[:<:]](to_reg[a-z]+|has_[a-z]+_privilege)[(]',
+  '^(set|show|checkpoint|select [$]1$)',
+];
 
 /**
  * pg_stat_statements records no application name. Kornak's statements are those of the probe and of PgBouncer's lookup
@@ -8,7 +16,19 @@ import { AUTH_USER } from '../routing/pgbouncer/auth-sql.ts';
  */
 export const IS_OWN = `(datname = '${PROBE_NAME}' or rolname in ('${PROBE_NAME}', '${AUTH_USER}')
   or query ~ '^SELECT name FROM unnest.*WHERE NOT has_function_privilege[(]name,'
-  or rolname = session_user and query ~* any (array[
-    '[[:<:]](pg_(?!sleep|notify|temp|(try_)?advisory)|current_setting|set_config|${PROBE_NAME}|${AUTH_USER})',
-    '[[:<:]](to_reg[a-z]+|has_[a-z]+_privilege)[(]',
-    '^(set|show|checkpoint|select [$]1$)'])) is true`;
+  or rolname = session_user and query ~* any (array['${ABOUT_THE_SERVER.join("', '")}'])) is true`;
+
+/** A pattern for the application names of Kornak's and pgBackRest's sessions. */
+export const OWN_APPLICATIONS = '^(Kornak|pgBackRest) ';
+
+const OWN_STATEMENT = new RegExp(
+  [...ABOUT_THE_SERVER, '^analyze'].join('|').replaceAll('[[:<:]]', String.raw`\b`),
+  'i',
+);
+
+/** A plain log has no application name, so the user and the statement must tell. `agentRoles` are those that the agent logs in as. */
+export function isOwnEntry({ user, application, statement, text }: LogEntry, agentRoles: readonly string[]): boolean {
+  if ([PROBE_NAME, AUTH_USER].some((name) => user === name || text.includes(`"${name}"`))) return true;
+  if (application !== undefined) return new RegExp(OWN_APPLICATIONS).test(application);
+  return (user === undefined || agentRoles.includes(user)) && OWN_STATEMENT.test(statement ?? '');
+}

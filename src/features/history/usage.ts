@@ -22,6 +22,8 @@ const QUERY_USAGE = z.object({
   work: SERIES.optional(),
   /** Like `was`, for the blocks of a call. */
   was_blocks: z.number().optional(),
+  /** The part of `waits` that was in Kornak's own sessions. Kornak 0.8 lacks it. */
+  own_ms: z.number().optional(),
 });
 export type QueryUsage = Shape<typeof QUERY_USAGE>;
 
@@ -118,16 +120,18 @@ export class QuerySum implements QueryUsage {
   waits: Record<string, number> | undefined;
   work: Record<string, number> | undefined;
   was_blocks: number | undefined;
+  own_ms: number | undefined;
 
   constructor(key: string) {
     this.key = key;
   }
 
   /** Earlier ones first. */
-  add({ calls, ms, rows, was, waits, work, was_blocks: wasBlocks }: QueryUsage): this {
+  add({ calls, ms, rows, was, waits, work, was_blocks: wasBlocks, own_ms: ownMs }: QueryUsage): this {
     if (this.calls === 0) this.was = was;
     if (this.work === undefined) this.was_blocks = wasBlocks;
     if (work !== undefined) addTo((this.work ??= {}), work);
+    if (ownMs !== undefined) this.own_ms = (this.own_ms ?? 0) + ownMs;
     this.calls += calls;
     this.ms = rounded(this.ms + ms);
     this.rows += rows;
@@ -198,6 +202,6 @@ export class UsageSum {
   }
 }
 
-function brief({ key, calls, ms, rows, was, waits }: QueryUsage): QueryUsage {
-  return { key, calls, ms, rows, was, waits };
+function brief({ key, calls, ms, rows, was, waits, own_ms: ownMs }: QueryUsage): QueryUsage {
+  return { key, calls, ms, rows, was, waits, own_ms: ownMs };
 }

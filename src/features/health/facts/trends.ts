@@ -23,6 +23,19 @@ export const GROWTH = z
   .meta({ id: 'Growth' });
 export type Growth = Shape<typeof GROWTH>;
 
+/** Applications have failed or queued far more than usual, for at least a minute. */
+const TROUBLE = z.object({
+  since_ms: z.number(),
+  symptom: z.string(),
+  /** From the history's first finding for that period. */
+  cause: z.string(),
+  query: z.string().optional(),
+  hint: z.string().optional(),
+  /** That period on the member's dashboard. */
+  url: z.string().optional(),
+});
+export type Trouble = Shape<typeof TROUBLE>;
+
 export const TRENDS = z.object({
   /** The machine's averages for each of the last 15 minutes, oldest first. There are fewer after a start. */
   minutes: z.array(
@@ -35,6 +48,8 @@ export const TRENDS = z.object({
   ),
   cores: z.number(),
   growth: GROWTH.optional(),
+  /** Null on a replica, and until the leader has recorded a minute. Absent without trouble, and in Kornak 0.8. */
+  trouble: TROUBLE.nullish(),
 });
 export type Trends = Shape<typeof TRENDS>;
 

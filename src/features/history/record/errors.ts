@@ -2,25 +2,28 @@
 // No text is kept: a logged statement may never have been parsed, so a value in it can look like a name.
 import { join } from 'node:path';
 import { collectorFile, LogTail } from '../../../postgres/diagnosis/log-files.ts';
-import { type LogMessage, messagesIn } from '../../../postgres/diagnosis/log-messages.ts';
 import type { LocalMember } from '../../feature.ts';
 import { errorKindOf } from '../error-kinds.ts';
 import type { Series } from '../model.ts';
+import { isOwnEntry } from '../own-statements.ts';
 import { added } from '../series.ts';
+import { entriesIn, type LogEntry } from './log-entries.ts';
 
 const SEVERITIES = new Set(['ERROR', 'FATAL', 'PANIC']);
-/** These only follow another error, or are part of normal work. */
+/** These only follow another error, or are part of normal work. The agents and the proxies poll a server that starts or stops. */
 const IGNORED =
-  /^(current transaction is aborted|canceling autovacuum task)|walreceiver|WAL stream|primary server|(?<!non-)replication/;
+  /^(current transaction is aborted|canceling autovacuum task|the database system is |terminating (?!connection))|walreceiver|WAL stream|primary server|(?<!non-)replication/;
+/** Without a statement, the session was idle, as those of a pool are at a switchover. */
+const SESSION_ENDED = /^(terminating connection due to (administrator|idle-session)|connection to client lost)/;
 const MESSAGE_CHARS = 300;
 
 export class ErrorCounter {
-  readonly #member: Pick<LocalMember, 'dataDir' | 'stateDir'>;
+  readonly #member: LocalMember;
   readonly #tail = new LogTail();
   readonly #found: Series[] = [];
   #isReading = false;
 
-  constructor(member: Pick<LocalMember, 'dataDir' | 'stateDir'>) {
+  constructor(member: LocalMember) {
     this.#member = member;
   }
 
@@ -43,18 +46,20 @@ export class ErrorCounter {
       format: 'stderr',
     };
     const text = await this.#tail.next(path);
-    // A line that starts with a tab continues a message, and must not be taken for a new one.
-    this.#found.push(errorsIn(messagesIn(text.replaceAll(/\r?\n\t/g, ' '), format)));
+    const { superuser, replication, rewind } = this.#member.config().postgresql;
+    const roles = [superuser, replication, rewind].flatMap((login) => login?.username ?? []);
+    this.#found.push(errorsIn(entriesIn(text, format), roles));
   }
 }
 
-/** Their number by kind. */
-export function errorsIn(messages: readonly LogMessage[]): Series {
+/** The number of the applications' errors, and of crashes, by kind. */
+export function errorsIn(entries: readonly LogEntry[], agentRoles: readonly string[]): Series {
   return added(
-    messages.flatMap(({ severity, text }) => {
-      const message = text.slice(0, MESSAGE_CHARS);
-      const isError = SEVERITIES.has(severity) ? !IGNORED.test(message) : severity === 'LOG' && isCrash(message);
-      return isError ? [{ [errorKindOf(message)]: 1 }] : [];
+    entries.flatMap((entry) => {
+      const message = entry.text.slice(0, MESSAGE_CHARS);
+      if (!SEVERITIES.has(entry.severity)) return entry.severity === 'LOG' && isCrash(message) ? [{ crash: 1 }] : [];
+      const isHarmless = IGNORED.test(message) || (entry.statement === undefined && SESSION_ENDED.test(message));
+      return isHarmless || isOwnEntry(entry, agentRoles) ? [] : [{ [errorKindOf(message)]: 1 }];
     }),
   );
 }

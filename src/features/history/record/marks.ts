@@ -2,6 +2,7 @@
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
 import { failoverChain, lastRoleChange } from '../../../core/explain/failover-chain.ts';
 import type { OperationKind } from '../../../core/operations/kinds.ts';
+import type { OperationRecord } from '../../../core/operations/record.ts';
 import type { FeatureContext, Query } from '../../feature.ts';
 import { listText } from '../../health/condition.ts';
 import type { Mark } from '../model.ts';
@@ -21,6 +22,24 @@ const SETTINGS = `
 
 type Setting = Readonly<{ name: string; value: string; is_shown: boolean }>;
 
+/** `records` are newest first. The primary owns a backup or a drill, and a step of the same kind names the replica that does the work. */
+export function operationMarks(records: readonly OperationRecord[]): readonly Mark[] {
+  return records
+    .filter((record) => record.parent === undefined && record.is_queued !== true && !UNMARKED.includes(record.kind))
+    .map(({ id, kind, member, state, started_at: startedAt, ended_at: endedAt }) => {
+      const step = records.find((it) => it.parent === id && it.kind === kind);
+      // The primary takes over from a replica that has failed.
+      const worker = state === 'succeeded' && step?.problem !== undefined ? undefined : step?.member;
+      return {
+        at_ms: Date.parse(startedAt),
+        end_ms: endedAt === undefined ? undefined : Date.parse(endedAt),
+        kind,
+        text: `${kind} on ${worker ?? member}`,
+        ...(worker !== undefined && { is_delegated: true }),
+      };
+    });
+}
+
 export class MarkKeeper {
   readonly #context: FeatureContext<'history'>;
   readonly #store: HistoryStore;
@@ -36,7 +55,7 @@ export class MarkKeeper {
   }
 
   noteCluster(): void {
-    const all = [...this.#operations(), ...this.#leaderChange(), ...this.#firingAlerts()];
+    const all = [...operationMarks(this.#context.operations.list()), ...this.#leaderChange(), ...this.#firingAlerts()];
     const marks = new Map(all.map((it) => [JSON.stringify(it), it]));
     for (const [id, mark] of marks)
       if (!this.#stored.has(id) && mark.at_ms > Date.now() - KEPT_MS) this.#store.marks.add({ at: mark.at_ms, mark });
@@ -58,18 +77,6 @@ export class MarkKeeper {
     ]);
     const at = Date.parse(loadedAt);
     if (text !== undefined) this.#store.marks.add({ at, mark: { at_ms: at, kind: 'settings', text } });
-  }
-
-  #operations(): readonly Mark[] {
-    return this.#context.operations
-      .list()
-      .filter((record) => record.parent === undefined && record.is_queued !== true && !UNMARKED.includes(record.kind))
-      .map(({ kind, member, started_at: startedAt, ended_at: endedAt }) => ({
-        at_ms: Date.parse(startedAt),
-        end_ms: endedAt === undefined ? undefined : Date.parse(endedAt),
-        kind,
-        text: `${kind} on ${member}`,
-      }));
   }
 
   /** Like an operation, an alert is stored when it starts, and again with its end. */

@@ -12,6 +12,8 @@ import { rounded, sum } from '../series.ts';
 import { Directory } from '../store/directory.ts';
 import { HistoryStore } from '../store/store.ts';
 import { HOUR_MS, MINUTE_MS, SLICE_MS, startOf } from '../tiers.ts';
+import { explainTrouble } from '../trouble/explain.ts';
+import { TroubleWatch } from '../trouble/watch.ts';
 import type { Slice } from '../usage.ts';
 import { Sampler } from './sampler.ts';
 import { SpaceKeeper } from './space.ts';
@@ -66,14 +68,19 @@ export class Recorder {
 
   async #record(): Promise<void> {
     if (!this.#isOn) return;
-    const { clock, signal } = this.#context;
+    const { clock, signal, keys, log } = this.#context;
+    const watch = new TroubleWatch({ keys, log, explain: (period) => explainTrouble(this.#context, period) });
     const sampler = new Sampler(this.#context, this.#member, this.store);
-    CURRENT_TRENDS.set(this.#member, { minutes: [], cores: availableParallelism() });
+    CURRENT_TRENDS.set(this.#member, { minutes: [], cores: availableParallelism(), trouble: null });
     try {
       for (let at = startOf(Date.now(), SLICE_MS); this.#isOn;) {
         const current = startOf(Date.now(), SLICE_MS);
         await sampler.sample();
-        if (current !== at) this.#take(await sampler.finish(at));
+        if (current !== at) {
+          const slice = await sampler.finish(at);
+          this.#take(slice);
+          void watch.take(slice, (key) => sampler.nameOf(key)).then(() => this.#publish({ trouble: watch.trouble }));
+        }
         at = current;
         this.lacksStatements = sampler.lacksStatements;
         const delayMs = sampler.everyMs - (Date.now() % sampler.everyMs) + OFFSET_MS;
@@ -90,7 +97,12 @@ export class Recorder {
     this.#saving ??= this.#save(slice.at + SLICE_MS).finally(() => (this.#saving = undefined));
     if (this.#thisMinute.push(slice) === MINUTE_MS / SLICE_MS)
       this.#minutes = [...this.#minutes, minuteOf(this.#thisMinute.splice(0))].slice(-TREND_MINUTES);
-    CURRENT_TRENDS.set(this.#member, { minutes: this.#minutes, cores: slice.cores, growth: this.space.growth });
+    this.#publish({ minutes: this.#minutes, cores: slice.cores, growth: this.space.growth });
+  }
+
+  #publish(news: Partial<Trends>): void {
+    const trends = CURRENT_TRENDS.get(this.#member);
+    if (trends !== undefined) CURRENT_TRENDS.set(this.#member, { ...trends, ...news });
   }
 
   async #save(endMs: number): Promise<void> {

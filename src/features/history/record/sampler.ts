@@ -76,6 +76,11 @@ export class Sampler {
     return this.#statements.schema === null;
   }
 
+  /** A name for a query that outlasts a failover, once its text is known. */
+  nameOf(key: string): string {
+    return this.#variants.shapeOf(key) ?? key;
+  }
+
   get #isLeader(): boolean {
     return this.#member.status()?.isLeader === true;
   }

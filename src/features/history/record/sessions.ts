@@ -3,6 +3,7 @@ import type { Query } from '../../feature.ts';
 import { waitGroup } from '../charts.ts';
 import { type ClientName, clientKey, type Details } from '../details.ts';
 import type { Blocker, Series } from '../model.ts';
+import { OWN_APPLICATIONS } from '../own-statements.ts';
 import { added, grouped, sum, top } from '../series.ts';
 import { AWAITS_STANDBY, queryKey, type Usage } from '../usage.ts';
 import { sendable, storedText } from './stored-text.ts';
@@ -23,6 +24,9 @@ interface Group extends ClientName {
   readonly sessions: number;
   /** How many have just logged in. */
   readonly young: number;
+  /** How many match `IS_REQUEST`. */
+  readonly requests: number;
+  readonly is_own: boolean;
   readonly text: string;
 }
 type Queued = Pick<Blocker, 'pid' | 'application' | 'user' | 'database' | 'state' | 'query' | 'held_ms'> &
@@ -36,6 +40,12 @@ const IDLE_WAITS = new Set(['Idle', 'Paused']);
 const FOLLOWED_MAX = 16;
 const IS_AUTOVACUUM = `backend_type = 'autovacuum worker'`;
 const TEXT = `case when ${IS_AUTOVACUUM} then 'VACUUM' else ${sendable('query')} end`;
+
+const IS_OWN_SESSION = `application_name ~ '${OWN_APPLICATIONS}'`;
+/** An old transaction is a job's or a report's, unless others hold it up. Applications sleep and wait for advisory locks on purpose. */
+const IS_REQUEST = `backend_type = 'client backend' and not ${IS_OWN_SESSION}
+  and coalesce(wait_event, '') not in ('advisory', 'extend', 'PgSleep')
+  and (coalesce(xact_start, query_start) > now() - interval '20s' or wait_event_type = 'Lock' or wait_event = 'SyncRep')`;
 
 /** The columns `application` and `user` of a row of pg_stat_get_activity. */
 export const CLIENT = `case when ${IS_AUTOVACUUM} then 'autovacuum' else coalesce(application_name, '') end as application,
@@ -53,6 +63,7 @@ function activeSql(version: number): string {
         when wait_event = 'SyncRep' then wait_event when wait_event = 'WALWrite' then 'IO' else coalesce(wait_event_type, 'CPU') end as wait,
       wait_event_type || ':' || wait_event as event, ${CLIENT},
       count(*)::int as sessions, count(*) filter (where backend_type = 'client backend' and backend_start > now() - interval '1s')::int as young,
+      count(*) filter (where ${IS_REQUEST})::int as requests, bool_or(${IS_OWN_SESSION}) as is_own,
       min(case when state like '%(aborted)' then '' else ${TEXT} end collate "C") as text
     from pg_stat_get_activity(null) join pg_database d on d.oid = datid
     where (state = 'active' or state like 'idle in%') and backend_type <> 'walsender' and wait_event is distinct from 'VacuumDelay'
@@ -113,7 +124,14 @@ export async function sampleSessions(
     details: detailsOf(all, weightMs),
     waits,
     standbys: Object.fromEntries(standbys.map(({ name }) => [String(name), standbyMs])),
-    queries: named.map((group) => ({ key: group.key, calls: 0, ms: 0, rows: 0, waits: waitsOf(group) })),
+    queries: named.map((group) => ({
+      key: group.key,
+      calls: 0,
+      ms: 0,
+      rows: 0,
+      waits: waitsOf(group),
+      ...(group.is_own && { own_ms: group.sessions * weightMs }),
+    })),
     rawTexts: new Map(named.map(({ key, text }) => [key, text])),
     // A transaction that is seen as a blocker only once may have spent its time in the same queue.
     blockers: blockersOf(
@@ -131,6 +149,7 @@ function detailsOf(groups: readonly Group[], weightMs: number): Details {
   const active = groups.filter(({ wait }) => !IDLE_WAITS.has(wait));
   const idle = groups.filter(({ wait }) => IDLE_WAITS.has(wait));
   const paused = idle.filter(({ wait }) => wait === 'Paused');
+  const requestMs = (some: readonly Group[]): number => sum(some.map(({ requests }) => requests)) * weightMs;
   const waiting = active.filter(({ event }) => event !== null);
   return {
     active: timeBy(active, (group) => clientKey(group)),
@@ -141,7 +160,11 @@ function detailsOf(groups: readonly Group[], weightMs: number): Details {
       top(paused, ({ sessions }) => sessions, 2),
       (group) => clientKey(group, storedText(group.text, PAUSE_CHARS)),
     ),
-    counts: { paused_ms: sum(paused.map(({ sessions }) => sessions)) * weightMs },
+    counts: {
+      paused_ms: sum(paused.map(({ sessions }) => sessions)) * weightMs,
+      request_ms: requestMs(groups),
+      blocked_ms: requestMs(active.filter(({ wait }) => wait === 'Lock')),
+    },
   };
 }
 

@@ -35,6 +35,11 @@ export class Variants {
     return this.#singles.has(lowBits);
   }
 
+  /** Unlike its key, the shape of a statement is the same on every member. */
+  shapeOf(key: string): string | undefined {
+    return this.#byKey.get(key)?.shape;
+  }
+
   /** The keys whose text must be looked up, busiest first. */
   unknown(counted: readonly QueryUsage[]): { readonly keys: readonly string[]; readonly isUrgent: boolean } {
     const queries = counted.filter(({ key }) => !this.#byKey.has(key));

@@ -4,6 +4,7 @@ import { type LoadFinding, WAIT_NAMES } from '../model.ts';
 import { sum, top } from '../series.ts';
 import { type Cause, STAGES } from './causes/cause.ts';
 import { clientCauses } from './causes/clients.ts';
+import { coldCacheCause, lastInterruption } from './causes/cold-cache.ts';
 import { machineCauses } from './causes/machine.ts';
 import { spreadCause } from './causes/spread.ts';
 import { busiestFinding, statementCauses } from './causes/statements.ts';
@@ -49,6 +50,8 @@ export function findingsOf(evidence: Evidence, symptoms: Symptoms): readonly Loa
 
 /** Without a free core, clients can wait between statements that are as fast as before. */
 function resourceCauses(evidence: Evidence, { isSlower }: Symptoms): readonly Cause[] {
+  const cold = coldCacheCause(evidence);
+  if (cold !== undefined) return [cold];
   if (isSlower) return machineCauses(evidence);
   const haveWaited = addedIdleMs(evidence) + addedQueueMs(evidence) > 0;
   return haveWaited ? machineCauses(evidence).filter(({ finding }) => finding.kind === 'cpu') : [];
@@ -84,7 +87,7 @@ function explainsMost(causes: readonly Cause[], { addedMs, slowdown }: Evidence)
 }
 
 function outageCauses({ marks }: Evidence, { state }: Symptoms): readonly Cause[] {
-  const change = marks.findLast(({ kind }) => ['failover', 'switchover', 'restart'].includes(kind));
+  const change = lastInterruption(marks);
   if (change === undefined || (change.kind !== 'failover' && state !== 'worse' && state !== 'quieter')) return [];
   const finding: LoadFinding = {
     kind: 'outage',

@@ -136,9 +136,15 @@ function spikeIn(points: readonly LoadPoint[], stepMs: number): Period | null {
   return spike;
 }
 
-/** An operation is stored when it starts, and again with its end. */
+/** An operation is stored when it starts, when a replica takes it over, and with its end. */
 function distinctMarks(marks: readonly Mark[]): readonly Mark[] {
-  const sorted = marks.toSorted((a, b) => a.at_ms - b.at_ms || (b.end_ms ?? 0) - (a.end_ms ?? 0));
+  const versions = grouped(
+    marks,
+    ({ at_ms: at, kind, text }) => `${at} ${['backup', 'drill'].includes(kind) ? kind : text}`,
+  );
+  const sorted = [...versions.values()]
+    .flatMap((same) => top(same, (mark) => (mark.end_ms ?? 0) + Number(mark.is_delegated === true), 1))
+    .toSorted((a, b) => a.at_ms - b.at_ms);
   return [...grouped(sorted, ({ text }) => text).values()]
     .flatMap((same) => same.filter((mark, index) => mark.at_ms - (same[index - 1]?.at_ms ?? 0) > SAME_MARK_MS))
     .toSorted((a, b) => a.at_ms - b.at_ms);

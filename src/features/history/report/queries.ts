@@ -18,6 +18,10 @@ export type PerCall = Readonly<Partial<Record<'rows' | 'blocks' | 'temp' | 'jit_
 export interface RankedQuery {
   readonly row: PeriodQuery;
   readonly usage: QueryUsage;
+  /** Set if it is no change in the application: Kornak ran it, or it came to its member with the role of the primary. */
+  readonly origin: 'kornak' | 'promotion' | undefined;
+  /** It added enough load to be named. */
+  readonly isLarge: boolean;
   /** Beyond what it would have taken at the pace, or at the speed, of the period before. */
   readonly addedMs: number;
   readonly addedCalls: number;
@@ -35,6 +39,8 @@ export interface RankedQuery {
 const CHANGE = { factor: 2, share: 0.1, sessions: 0.02 };
 /** Most of a flood's cost is in parsing, planning and the network, so it counts whatever its time is. */
 const FLOOD = { callsPerS: 50, share: 0.25 };
+/** The applications have arrived on a new primary within this many steps. */
+const FIRST_STEPS = 2;
 const UNCOUNTED = { ms: 10_000, factor: 3, callMs: 2 };
 
 export function rankedQueries(loads: readonly NamedLoad[], observed: Observed): readonly RankedQuery[] {
@@ -65,6 +71,7 @@ export function rankedQueries(loads: readonly NamedLoad[], observed: Observed): 
       comparison.addedMs >= Math.max(CHANGE.share * all.ms, CHANGE.sessions * observed.ms) ||
       comparison.addedCalls >= Math.max(FLOOD.share * all.calls, (FLOOD.callsPerS * observed.ms) / 1_000);
     const isCompared = observed.beforeMs > 0;
+    const origin = originOf(now, before, parts);
     const row = {
       key,
       ...keyParts(key),
@@ -77,13 +84,31 @@ export function rankedQueries(loads: readonly NamedLoad[], observed: Observed): 
       mean_ms: meanOf(now),
       rows: now.rows,
       wait: largestFirst(now.waits)[0] ?? null,
-      change: isLarge ? changeOf(now, before, comparison) : null,
+      change: isLarge ? changeOf(now, before, comparison, origin) : null,
       calls_per_s_before: isCompared && before !== undefined ? perSecond(before.calls, observed.beforeMs) : null,
       mean_ms_before: isCompared ? meanBefore(now, before) : null,
     };
-    return { row, usage: now, ...comparison };
+    return { row, usage: now, origin, isLarge, ...comparison };
   });
   return top(ranked, ({ row }) => row.total_ms);
+}
+
+function originOf(
+  now: QueryUsage,
+  before: QueryUsage | undefined,
+  parts: readonly Readonly<{ key: string; load: NamedLoad }>[],
+): RankedQuery['origin'] {
+  if ((now.own_ms ?? 0) > total(now.waits) / 2) return 'kornak';
+  if ((before?.calls ?? 0) > 0) return undefined;
+  // The old primary's history lacks the calls of a query that was cheap there, and all calls without pg_stat_statements.
+  const hasMoved = parts.some(({ key, load: { sampled_before: earlier, points } }) => {
+    const steps = [...earlier, ...points];
+    const promoted = steps.findLastIndex((step) => !step.is_leader) + 1;
+    if (promoted === 0 || promoted === steps.length) return false;
+    const first = points.slice(0, Math.max(0, promoted + FIRST_STEPS - earlier.length));
+    return before !== undefined || first.some((point) => point.is_leader && key in point.queries);
+  });
+  return hasMoved ? 'promotion' : undefined;
 }
 
 function merged(parts: readonly QueryUsage[]): QueryUsage {
@@ -98,7 +123,7 @@ function perSecond(calls: number, ms: number): number {
   return ms === 0 ? 0 : Number(((1_000 * calls) / ms).toPrecision(4));
 }
 
-type Comparison = Omit<RankedQuery, 'row' | 'usage'>;
+type Comparison = Omit<RankedQuery, 'row' | 'usage' | 'origin' | 'isLarge'>;
 
 function meansOf(
   now: QueryUsage,
@@ -146,8 +171,14 @@ function meanBefore(now: QueryUsage, before: QueryUsage | undefined): number | n
   return (before && meanOf(before)) ?? now.was ?? null;
 }
 
-function changeOf(now: QueryUsage, before: QueryUsage | undefined, comparison: Comparison): Change | null {
+function changeOf(
+  now: QueryUsage,
+  before: QueryUsage | undefined,
+  comparison: Comparison,
+  origin: RankedQuery['origin'],
+): Change | null {
   const { meanMsBefore, slowdown, addedCalls } = comparison;
+  if (origin !== undefined) return origin === 'promotion' && slowdown >= CHANGE.factor ? 'slower' : null;
   if (meanMsBefore === null) return before === undefined || timeOf(before) < timeOf(now) / 10 ? 'new' : null;
   const expectedCalls = now.calls - addedCalls;
   const increase = expectedCalls < 1e-6 ? CHANGE.factor : now.calls / expectedCalls;

@@ -19,6 +19,8 @@ const CROWDED = { factor: 2, perCore: 2 };
 export const TICK_MS = 10;
 const DISK_FACTOR = 3;
 const CHECKPOINTS = { least: 2, everyMs: 300_000 };
+/** Kornak requests up to about this many on all members for a switchover, a restart or a backup. */
+const OWN_CHECKPOINTS = 12;
 const BLOCK_BYTES = 8_192;
 
 /** The member on which the most time was added. */
@@ -105,9 +107,13 @@ export function machineCauses(evidence: Evidence): readonly Cause[] {
   ];
 }
 
-function checkpointFinding({ now, before }: Evidence): LoadFinding | undefined {
+function checkpointFinding({ now, before, marks }: Evidence): LoadFinding | undefined {
+  const own = OWN_CHECKPOINTS * marks.filter(({ kind }) => kind !== 'alert' && kind !== 'settings').length;
   const [count = 0, earlier = 0] = [now.counts.checkpoints, before?.counts.checkpoints];
-  if (before?.hasDetails !== true || count < Math.max(CHECKPOINTS.least, now.ms / CHECKPOINTS.everyMs, 3 * earlier))
+  if (
+    before?.hasDetails !== true ||
+    count - own < Math.max(CHECKPOINTS.least, now.ms / CHECKPOINTS.everyMs, 3 * earlier)
+  )
     return undefined;
   const walText = (counts: Counts): string => sizeText(Math.round(perSecond(counts.wal_bytes, now)));
   return {

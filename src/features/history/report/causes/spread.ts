@@ -107,7 +107,8 @@ function moreTraffic({ now, before = now, addedMs }: Evidence): Cause {
 function newWork({ now, before = now, queries, addedMs }: Evidence, explained: readonly string[]): Cause | undefined {
   const client = leadingClient(now.details.active, before.details.active);
   const fresh = queries.filter(
-    ({ row, slowdown }) => !row.calls_per_s_before && slowdown < 2 && !explained.includes(row.wait ?? ''),
+    ({ row, slowdown, origin }) =>
+      origin === undefined && !row.calls_per_s_before && slowdown < 2 && !explained.includes(row.wait ?? ''),
   );
   const ms = sum(fresh.map((query) => query.addedMs));
   if (client === undefined || ms < Math.max(addedMs / 2, LEAST_SESSIONS * now.ms)) return undefined;

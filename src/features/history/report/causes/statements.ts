@@ -37,13 +37,27 @@ export type ChangedWork = keyof PerCall | 'uncounted';
 /** `explained` are the kinds of wait that have a cause already. */
 export function statementCauses(evidence: Evidence, explained: readonly string[]): readonly Cause[] {
   return evidence.queries
-    .filter((query) => isCulprit(query, evidence, explained))
+    .filter((query) => (query.origin === 'kornak' ? query.isLarge : isCulprit(query, evidence, explained)))
     .map((query): Cause => {
       const { row, addedMs, addedCalls } = query;
+      if (query.origin === 'kornak') return ownCause(query, evidence);
       const finding = row.change === 'slower' ? slowerFinding(query, evidence) : addedFinding(query, evidence);
       const ms = addedMs + CALL_MS * Math.max(0, addedCalls);
       return { finding, stage: STAGES.origin, ms, diskMs: query.usage.waits?.['IO'], addsWork: true };
     });
+}
+
+function ownCause({ row, addedMs, usage }: RankedQuery, { marks }: Evidence): Cause {
+  const [work = 'work'] = /^(CHECKPOINT|ANALYZE|VACUUM|REINDEX)/.exec(row.query ?? '') ?? [];
+  const event = marks.findLast(({ kind }) => kind !== 'alert' && kind !== 'settings');
+  const finding: LoadFinding = {
+    kind: 'maintenance',
+    summary: `Kornak's own ${work} on ${row.members[0]} took ${share(row)}.`,
+    query: row.query,
+    hint: sentences(event && `At that time, there was a ${event.text}.`, 'It ends by itself.'),
+    charts: ['checkpointBytesPerS', 'diskLatencyMs'],
+  };
+  return { finding, stage: STAGES.origin, ms: addedMs, diskMs: usage.waits?.['IO'], addsWork: true };
 }
 
 function isCulprit(query: RankedQuery, evidence: Evidence, explained: readonly string[]): boolean {

@@ -1,0 +1,64 @@
+// How the primary served its clients in some time. All figures are averages: sessions, or events a second.
+import { z } from 'zod';
+import type { Shape } from '../../../client/endpoint.ts';
+import type { Counts } from '../details.ts';
+import { errorKindNamed } from '../error-kinds.ts';
+import type { Series } from '../model.ts';
+import { added, sum, total } from '../series.ts';
+import { timeOf, type Usage } from '../usage.ts';
+
+export const FIGURES = z.object({
+  calls: z.number(),
+  transactions: z.number(),
+  rollbacks: z.number(),
+  errors: z.number(),
+  /** The errors of the kinds that applications do not provoke on purpose. */
+  faults: z.number(),
+  /** The requests that were in PostgreSQL or waited in PgBouncer. */
+  requests: z.number(),
+  /** Those that waited for a lock or in PgBouncer. */
+  queued: z.number(),
+});
+export type Figures = Shape<typeof FIGURES>;
+
+export interface Reading {
+  readonly figures: Figures;
+  /** By statement. */
+  readonly calls: Series;
+  readonly sessions: Series;
+}
+
+export function figuresFrom(valueOf: (name: keyof Figures) => number): Figures {
+  return Object.fromEntries(FIGURES.keyof().options.map((name) => [name, valueOf(name)])) as Figures;
+}
+
+/** `usage` must have samples. `nameOf` gives a query the name that it has on every member. */
+export function readingOf(usage: Usage, nameOf = (key: string): string => key): Reading {
+  const { sampled_ms: ms, queries, details: { errors = {} } = {} } = usage;
+  const counts: Counts = usage.details?.counts ?? {};
+  const rate = (count = 0): number => (1_000 * count) / (counts.ms ?? ms);
+  const withPool = (sessionMs = 0): number => (sessionMs + (counts.pool_ms ?? 0)) / ms;
+  const faults = Object.entries(errors).filter(([kind]) => errorKindNamed(kind).mayBeRoutine !== true);
+  return {
+    figures: {
+      calls: rate(counts.calls),
+      transactions: rate(counts.transactions),
+      rollbacks: rate(counts.rollbacks),
+      errors: rate(total(errors)),
+      faults: rate(sum(faults.map(([, count]) => count))),
+      requests: withPool(counts.request_ms),
+      queued: withPool(counts.blocked_ms),
+    },
+    calls: added(queries.map((query) => ({ [nameOf(query.key)]: rate(query.calls) }))),
+    sessions: added(queries.map((query) => ({ [nameOf(query.key)]: timeOf(query) / ms }))),
+  };
+}
+
+export function meanReading(readings: readonly Reading[]): Reading {
+  const mean = (part: keyof Reading): Series =>
+    Object.fromEntries(
+      Object.entries(added(readings.map((it) => it[part]))).map(([name, value]) => [name, value / readings.length]),
+    );
+  const figures = mean('figures');
+  return { figures: figuresFrom((name) => figures[name] ?? 0), calls: mean('calls'), sessions: mean('sessions') };
+}
