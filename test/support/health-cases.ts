@@ -404,6 +404,17 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   invalid_index: inSchema({
     invalid_indexes: [{ database: 'shop', name: 'public.i', table: 'public.t', is_unique: true, is_leftover: false }],
   }),
+  requests_failing: {
+    a: {
+      facts: {
+        trends: {
+          minutes: [],
+          cores: 2,
+          trouble: { since_ms: NOW_MS, symptom: '9 requests a second fail', cause: 'A lock blocked 9 sessions.' },
+        },
+      },
+    },
+  },
   cpu_exhausted: machineUse(15, 99, 50),
   cpu_busy: machineUse(1, 99, 50),
   memory_exhausted: machineUse(15, 50, 97),

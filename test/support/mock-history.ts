@@ -7,6 +7,9 @@ import { added, sum } from '../../src/features/history/series.ts';
 import { Directory } from '../../src/features/history/store/directory.ts';
 import { HistoryStore } from '../../src/features/history/store/store.ts';
 import { DAY_MS, MINUTE_MS, SLICE_MS, startOf } from '../../src/features/history/tiers.ts';
+import { judged, type Judgement } from '../../src/features/history/trouble/judge.ts';
+import { readingOf } from '../../src/features/history/trouble/reading.ts';
+import { NOTHING_USUAL } from '../../src/features/history/trouble/usual.ts';
 import type { QueryUsage, Slice } from '../../src/features/history/usage.ts';
 import type { MockCluster } from './mock-cluster.ts';
 
@@ -37,6 +40,14 @@ export async function reportOf(
     return { name, ...(await memberLoad(store, steps)) };
   });
   return loadReport(await Promise.all(loads), steps, START + DAY_MS);
+}
+
+/** The symptom for which `requests_failing` would first fire, if a leader recorded these slices in a row. */
+export function firstTrouble(slices: readonly Slice[]): string | undefined {
+  let judgement: Judgement = { usual: NOTHING_USUAL, window: [] };
+  for (const [index, slice] of slices.entries())
+    if (judgement.symptom === undefined) judgement = judged(judgement, index * SLICE_MS, readingOf(slice));
+  return judgement.symptom;
 }
 
 const TEXTS = [

@@ -14,7 +14,9 @@ export async function recordedShop(name: string, size?: ShopSize) {
   await rm(results, { recursive: true, force: true });
   await mkdir(results, { recursive: true });
   const shop = await BusyShop.create(size);
-  onTestFinished(() => saveRecords(shop, results).finally(() => shop.remove()), COMMAND_MS);
+  onTestFinished(() => shop.remove(), COMMAND_MS);
+  // These hooks run in reverse order.
+  onTestFinished(() => saveRecords(shop, results), COMMAND_MS);
   const ctl = async (args: string): Promise<string> =>
     (await shop.cluster.primary()).run(`kornakctl ${args} 2>&1`, '', COMMAND_MS);
   const keep = (file: string, value: unknown): Promise<void> =>

@@ -110,6 +110,7 @@ describeVersions([12, 13, 14, 15, 16, 17, 18, 19], 'the load history on PostgreS
       waits: { Lock: 2_000, Other: 1_000 },
       blockers: [{ application: 'report', query: 'select ? from stock', waiting_query: 'ALTER TABLE', max_waiting: 2 }],
       charts: { lockWaits: { pg1: 2 } },
+      details: { counts: { request_ms: 3_000, blocked_ms: 2_000 } },
     });
     expect(usageOf('insert into orders values ($1)')).toMatchObject({ calls: 3, rows: 3 });
     expect(usageOf('CREATE ROLE')).toMatchObject({ calls: 1 });

@@ -11,7 +11,7 @@ import { Directory } from '../../../src/features/history/store/directory.ts';
 import { HistoryStore } from '../../../src/features/history/store/store.ts';
 import { DAY_MS, HOUR_MS, SLICE_MS } from '../../../src/features/history/tiers.ts';
 import type { QueryUsage, Slice } from '../../../src/features/history/usage.ts';
-import { sliceOf, START } from '../../support/mock-history.ts';
+import { firstTrouble, sliceOf, START } from '../../support/mock-history.ts';
 
 const HOUR = HOUR_MS / SLICE_MS;
 const WEB = 'web\tshop\tshop';
@@ -49,6 +49,8 @@ function healthyHours(seed: number, callsPerS: number): Slice[] {
       transactions: calls / 5,
       rollbacks: poisson(calls / 2_000),
       logins: poisson(2),
+      request_ms: 3 * sum(queries.map(({ waits }) => total(waits))),
+      blocked_ms: sum(queries.map(({ waits }) => waits?.['Lock'] ?? 0)),
       paused_ms: sampled(300),
       pool_ms: 5 * sampled(40),
       cpu: 4_000,
@@ -79,9 +81,13 @@ async function lastHourOf(slices: readonly Slice[]) {
   return loadReport([{ name: 'pg1', ...(await memberLoad(store, steps)) }], steps, START + DAY_MS);
 }
 
-test.each([10, 300, 3_000])('a healthy hour with %i statements a second gets no finding', async (callsPerS) => {
-  for (let seed = 1; seed <= 4; seed += 1) {
-    const { verdict, findings } = await lastHourOf(healthyHours(seed, callsPerS));
-    expect({ seed, state: verdict?.state, findings }).toEqual({ seed, state: 'same', findings: [] });
-  }
-});
+test.each([10, 300, 3_000])(
+  'a healthy hour with %i statements a second gets no finding and no alert',
+  async (callsPerS) => {
+    for (let seed = 1; seed <= 4; seed += 1) {
+      const { verdict, findings } = await lastHourOf(healthyHours(seed, callsPerS));
+      expect({ seed, state: verdict?.state, findings }).toEqual({ seed, state: 'same', findings: [] });
+      expect(firstTrouble(healthyHours(seed, callsPerS))).toBeUndefined();
+    }
+  },
+);

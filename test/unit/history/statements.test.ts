@@ -4,11 +4,11 @@ import { explainSql, parameterized } from '../../../src/features/history/explain
 import { tableNamesIn } from '../../../src/features/history/explain/table-names.ts';
 import { ENTRY_BYTES } from '../../../src/features/history/record/differences.ts';
 import { errorsIn } from '../../../src/features/history/record/errors.ts';
+import { entriesIn } from '../../../src/features/history/record/log-entries.ts';
 import { StatementCounter } from '../../../src/features/history/record/statements.ts';
 import { storedText } from '../../../src/features/history/record/stored-text.ts';
 import { Variants } from '../../../src/features/history/record/variants.ts';
 import { shapeOf } from '../../../src/features/history/shape.ts';
-import { messagesIn } from '../../../src/postgres/diagnosis/log-messages.ts';
 import { queryUsage } from '../../support/mock-history.ts';
 
 test.each([
@@ -128,7 +128,7 @@ test('errors are counted by kind, and none of their text is kept', () => {
     'LOG:  server process (PID 77) was terminated by signal 9: Killed',
     'LOG:  duration: 1200 ms  statement: select ERROR:  deadlock detected',
   ].map((line) => `2026-05-01 03:00:00.000 UTC [7] shop@shop ${line}`);
-  expect(errorsIn(messagesIn(log.join('\n'), 'stderr'))).toEqual({
+  expect(errorsIn(entriesIn(log.join('\n'), 'stderr'), [])).toEqual({
     range: 1,
     schema: 1,
     permission: 1,

@@ -115,7 +115,7 @@ function slowRequests({ calls, sessions }: Reading, usual: Usual, limits: Limits
   const added = regularStatements(usual).map((statement) => {
     const [count = 0, running = 0] = [calls[statement.name], sessions[statement.name]];
     const usualS = ratio(statement.sessions, statement.calls);
-    const isSlow = usualS < limits.slowS && running >= count * Math.max(limits.slowS, limits.factor * usualS);
+    const isSlow = running >= count * Math.max(limits.slowS, limits.factor * usualS);
     return isSlow ? Math.max(0, running - statement.sessions) : 0;
   });
   return sum(added);

@@ -33,12 +33,12 @@ export const NOTHING_USUAL: Usual = { slices: 0, daily: NONE, recent: NONE, stat
 const SLICES = { daily: DAY_MS / SLICE_MS, recent: (15 * MINUTE_MS) / SLICE_MS };
 /** The transactions include Kornak's own, which stay below this. */
 export const BUSY_PER_S = { calls: 2, transactions: 25 };
-/** A statement that runs this often for this share of the day serves requests. The others belong to jobs and reports. */
-const REGULAR = { callsPerS: 0.5, presence: 0.2 };
+/** A statement that is this quick, and runs this often for this share of the day, serves requests. The others belong to jobs and reports. */
+const REGULAR = { callS: 0.25, callsPerS: 0.5, presence: 0.2 };
 const KEPT = { regular: 30, newcomers: 15 };
 
 export function regularStatements({ statements }: Usual): readonly Statement[] {
-  return statements.filter(({ presence }) => presence >= REGULAR.presence);
+  return statements.filter((it) => it.presence >= REGULAR.presence && it.sessions < REGULAR.callS * it.calls);
 }
 
 export function learned(usual: Usual, { figures, calls, sessions }: Reading): Usual {

@@ -1,0 +1,212 @@
+// When the leader's history says that applications fail or queue.
+import { expect, test } from 'vitest';
+import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { Counts } from '../../../src/features/history/details.ts';
+import type { Series } from '../../../src/features/history/model.ts';
+import { sum, total } from '../../../src/features/history/series.ts';
+import { SLICE_MS } from '../../../src/features/history/tiers.ts';
+import { TroubleWatch } from '../../../src/features/history/trouble/watch.ts';
+import type { QueryUsage } from '../../../src/features/history/usage.ts';
+import { queryUsage, sliceOf, START } from '../../support/mock-history.ts';
+
+/** One slice. */
+interface Load {
+  readonly queries: readonly QueryUsage[];
+  readonly counts?: Counts;
+  readonly errors?: Series;
+  readonly isReplica?: true;
+}
+
+const MINUTE = 6;
+const HOUR = 60 * MINUTE;
+const OWN_TRANSACTIONS = 60;
+
+const shop = (calls = 400, meanMs = 2): QueryUsage[] =>
+  ['list', 'cart', 'sell'].map((id) => queryUsage(id, calls, meanMs));
+const running = (id: string, sessions: number): QueryUsage => ({
+  ...queryUsage(id, 0, 0),
+  waits: { IO: sessions * SLICE_MS },
+});
+const CALM: Load = { queries: shop() };
+const IDLE: Load = { queries: [] };
+const COLD: Load = { queries: shop(100, 600) };
+const TIMEOUTS: Load = { queries: [], errors: { timeout: 100 }, counts: { request_ms: 1e5, blocked_ms: 1e5 } };
+
+class Cluster {
+  at = START;
+  writes = 0;
+  hasEtcd = true;
+  stored: JsonRecord | undefined;
+  watch = this.newWatch();
+
+  newWatch(): TroubleWatch {
+    return new TroubleWatch({
+      log: { log: () => undefined },
+      explain: () => Promise.resolve({ cause: 'A cause.' }),
+      keys: {
+        get: (key) => this.stored && { key, value: this.stored, revision: 1 },
+        update: (_, change) => {
+          if (!this.hasEtcd) return Promise.reject(new Error('etcd is unreachable'));
+          this.stored = JSON.parse(JSON.stringify(change(this.stored))) as JsonRecord;
+          this.writes += 1;
+          return Promise.resolve();
+        },
+      },
+    });
+  }
+
+  /** One character for each slice: `!` is trouble, `.` is none, and `?` is undecided. */
+  async run(slices: number, { queries, counts, errors = {}, isReplica }: Load): Promise<string> {
+    const calls = sum(queries.map((it) => it.calls));
+    const usual = { calls, rollbacks: total(errors), transactions: calls + total(errors) + OWN_TRANSACTIONS };
+    const details = { errors, counts: { ...usual, request_ms: sum(queries.map(({ ms }) => ms)), ...counts } };
+    let states = '';
+    for (; states.length < slices; this.at += SLICE_MS) {
+      await this.watch.take(sliceOf(this.at, queries, { details, is_leader: isReplica !== true }));
+      states += this.watch.trouble === null ? '?' : this.watch.trouble ? '!' : '.';
+    }
+    return states;
+  }
+}
+
+async function usedTo(load: Load, slices = HOUR): Promise<Cluster> {
+  const cluster = new Cluster();
+  expect(await cluster.run(slices, load)).not.toContain('!');
+  return cluster;
+}
+
+const uncounted = (transactions: number, requests: number): Load => ({
+  queries: [],
+  counts: { transactions, request_ms: requests * SLICE_MS },
+});
+
+test.each<[string, Load, Load, RegExp]>([
+  ['timeouts behind a lock', CALM, TIMEOUTS, /^10 requests a second fail, and 10 requests wait/],
+  ['the same on a cluster that was idle', IDLE, TIMEOUTS, /^10 requests a second fail/],
+  ['a cold cache', CALM, COLD, /^18 requests wait at a time, and 25% of the usual work gets done$/],
+  ['a cold cache without pg_stat_statements', uncounted(1_000, 0.2), uncounted(300, 20), /^20 requests wait/],
+  [
+    "a queue in the application's pool of five",
+    { queries: shop(4_000, 0.5) },
+    { queries: shop(800, 20) },
+    /^4.8 requests/,
+  ],
+  [
+    'a queue in PgBouncer under more traffic',
+    CALM,
+    { queries: shop(800, 80), counts: { pool_ms: 3e6 } },
+    /^319 requests/,
+  ],
+  ['one query that no longer finishes', CALM, { queries: [...shop().slice(1), running('list', 12)] }, /^12 requests/],
+  ['a column that is missing', CALM, { ...CALM, errors: { schema: 200 } }, /^20 requests a second fail$/],
+  ['a wrong password', CALM, { queries: [], errors: { login: 200 } }, /^20 requests a second fail/],
+  [
+    'more errors than are read from the log',
+    { queries: shop(2e4, 0.1) },
+    { queries: shop(2e4, 0.1), errors: { range: 50 }, counts: { rollbacks: 9_000 } },
+    /^900 requests/,
+  ],
+])('%s is trouble after a minute, and for as long as it lasts', async (_, usual, load, symptom) => {
+  const cluster = await usedTo(usual);
+  const sinceMs = cluster.at;
+  expect(await cluster.run(3 * HOUR, load)).toMatch(/^\.{6}!+$/);
+  expect(cluster.watch.trouble).toEqual({
+    since_ms: sinceMs,
+    symptom: expect.stringMatching(symptom),
+    cause: 'A cause.',
+  });
+  expect(await cluster.run(MINUTE, usual)).toBe('!!!...');
+  expect(await cluster.run(2 * MINUTE, load)).toMatch(/^\.{6}!+$/);
+});
+
+test.each<[string, Load, Load]>([
+  ['a parallel report', CALM, { queries: [...shop(400, 6), running('report', 8)] }],
+  ['a report while the traffic falls', CALM, { queries: [...shop(100, 6), queryUsage('report', 20, 3_000)] }],
+  ['a bulk load', CALM, { queries: [...shop(400, 12), queryUsage('copy', 100, 800)] }],
+  [
+    'a bulk load that skips duplicates',
+    CALM,
+    { queries: [...shop(), queryUsage('add', 5_000, 1)], errors: { constraint: 300 } },
+  ],
+  ['a bulk load on an idle cluster', IDLE, { queries: [queryUsage('copy', 100, 800)] }],
+  ['a quiet night', CALM, IDLE],
+  ['ten times the traffic', CALM, { queries: shop(4_000, 8) }],
+  [
+    'the usual errors with ten times the traffic',
+    { ...CALM, errors: { timeout: 100 } },
+    { queries: shop(4_000), errors: { timeout: 1_000 } },
+  ],
+  [
+    'the end of a job beside busy workers',
+    { queries: [...shop(400, 40), queryUsage('job', 5e4, 0.1)] },
+    { queries: shop(400, 40) },
+  ],
+  ['a short queue in a busy pool', CALM, { queries: shop(2e4, 3), counts: { pool_ms: 3e5 } }],
+  ['a port scanner', CALM, { ...CALM, errors: { login: 100, other: 100 } }],
+])('%s is no trouble', async (_, usual, load) => {
+  const cluster = await usedTo(usual);
+  expect((await cluster.run(HOUR, load)) + (await cluster.run(HOUR, usual))).not.toContain('!');
+});
+
+test('an outage of under a minute is no trouble, and does not become usual', async () => {
+  const cluster = await usedTo(CALM, MINUTE);
+  for (let round = 0; round < 20; round += 1)
+    expect((await cluster.run(5, COLD)) + (await cluster.run(MINUTE, CALM))).not.toContain('!');
+  expect(await cluster.run(7, COLD)).toBe('......!');
+});
+
+test('the usual errors are remembered over an idle night, which writes nothing to etcd', async () => {
+  const weekday = { ...CALM, errors: { timeout: 100 } };
+  const cluster = await usedTo(weekday);
+  await cluster.run(2 * HOUR, IDLE);
+  const { writes } = cluster;
+  await cluster.run(8 * HOUR, IDLE);
+  expect(cluster.writes).toBe(writes);
+  expect(await cluster.run(HOUR, weekday)).not.toContain('!');
+  expect(cluster.writes).toBeLessThanOrEqual(writes + 7);
+});
+
+test('a decline over two hours does not become usual', async () => {
+  const cluster = await usedTo(CALM, 24 * HOUR);
+  for (let meanMs = 2; meanMs < 400; meanMs *= 1.045) await cluster.run(MINUTE, { queries: shop(400, meanMs) });
+  expect(cluster.watch.trouble).toBeTruthy();
+});
+
+test('an outage in the first minute of a cluster is trouble', async () => {
+  expect(await new Cluster().run(8, TIMEOUTS)).toBe('??????!!');
+});
+
+test('a new primary knows what was usual on the old one', async () => {
+  const cluster = await usedTo(CALM);
+  cluster.watch = cluster.newWatch();
+  expect(await cluster.run(8, { ...IDLE, isReplica: true })).toBe('????????');
+  expect(await cluster.run(8, COLD)).toBe('??????!!');
+});
+
+test.each([
+  [COLD, /^\?{6}!+$/],
+  [CALM, /^\?{6}\.+$/],
+])('a restart or a failover in the trouble ends it only on evidence (%#)', async (load, states) => {
+  const cluster = await usedTo(CALM);
+  const sinceMs = cluster.at;
+  await cluster.run(HOUR, COLD);
+  cluster.watch = cluster.newWatch();
+  expect(await cluster.run(HOUR, load)).toMatch(states);
+  expect(cluster.watch.trouble?.since_ms).toBe(load === COLD ? sinceMs : undefined);
+});
+
+test('trouble is found without etcd, and saved when it returns', async () => {
+  const cluster = await usedTo(CALM);
+  cluster.hasEtcd = false;
+  expect(await cluster.run(7, COLD)).toBe('......!');
+  cluster.hasEtcd = true;
+  await cluster.run(1, COLD);
+  expect(cluster.stored).toMatchObject({ version: 1, trouble_since_ms: START + HOUR * SLICE_MS });
+});
+
+test.each([
+  [{ ...CALM, errors: { timeout: 100 } }, /!\?+\.+$/],
+  [COLD, /^\.+!+$/],
+])('after a day, trouble becomes usual only if the work gets done (%#)', async (load, states) => {
+  expect(await (await usedTo(CALM)).run(25 * HOUR, load)).toMatch(states);
+});
