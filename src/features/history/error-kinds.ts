@@ -54,11 +54,17 @@ const ERROR_KINDS = {
     hint: 'Check hot_standby_feedback and max_standby_streaming_delay, and look for a migration on the primary.',
   },
   timeout: {
-    pattern:
-      /^(canceling statement due to (statement|lock) timeout|terminating connection due to .*timeout|could not obtain lock)/,
-    reason: 'a timeout expired or a lock was not available',
+    pattern: /^(canceling statement due to (statement|lock) timeout|terminating connection due to .*timeout)/,
+    reason: 'a timeout expired',
     hint: 'Look for a statement that became slower, or for a lower timeout.',
     isEffect: true,
+  },
+  nowait: {
+    pattern: /^could not obtain lock/,
+    reason: 'a lock that they asked for with NOWAIT was not available',
+    hint: 'Look for a transaction that holds its locks longer than before.',
+    isEffect: true,
+    mayBeRoutine: true,
   },
   ended: {
     pattern: /^(canceling statement due to user request|terminating connection due to|connection to client lost)/,

@@ -6,7 +6,10 @@ import { moveEtcdLeader } from '../../../lab/installed/etcd.ts';
 import { until } from '../../../src/local/wait.ts';
 import { recordedShop } from './recorded-shop.ts';
 
-const CALM_MS = 45_000;
+/** Half of the usual products load sooner, and take as long to read from this disk. */
+const SIZE = { totalMB: 410, hotMB: 400, buffersMB: 512 };
+const DISK = { ...RENTED_DISK, iops: 450 };
+const CALM_MS = 50_000;
 const ALERT_MS = 120_000;
 const MIGRATION = `SET application_name = migrate; BEGIN; ALTER TABLE writes ADD note text; SELECT pg_sleep(600)`;
 
@@ -14,7 +17,7 @@ test.skipIf(busyShopMissing() !== undefined)(
   'a lock and a cold cache raise an alert',
   { timeout: 900_000 },
   async () => {
-    const { shop, ctl, keep, load } = await recordedShop('history-shop-outages');
+    const { shop, ctl, keep, load } = await recordedShop('history-shop-outages', SIZE);
     await ctl('edit-config --force --set kornak.cache.warm=false');
     const nodeOf = await shop.cluster.roles();
     const primary = nodeOf('leader');
@@ -22,9 +25,9 @@ test.skipIf(busyShopMissing() !== undefined)(
     await shop.settle();
     await shop.warm([primary]);
     await moveEtcdLeader(shop.cluster.nodes, primary);
-    for (const role of ['replica', 'sync_standby']) await shop.reboot(nodeOf(role), RENTED_DISK);
+    for (const role of ['replica', 'sync_standby']) await shop.reboot(nodeOf(role), DISK);
     await shop.lab.sendToPools('RECONNECT');
-    await shop.limitDisks(RENTED_DISK);
+    await shop.limitDisks(DISK);
     const visitors = await shop.startVisitors();
     await sleep(CALM_MS);
 

@@ -176,6 +176,11 @@ test('an outage in the first minute of a cluster is trouble', async () => {
   expect(await new Cluster().run(8, TIMEOUTS)).toBe('??????!!');
 });
 
+test('the failure of one statement in six does not become usual for a young cluster', async () => {
+  const cluster = await usedTo(CALM, 4);
+  expect(await cluster.run(HOUR, { ...CALM, errors: { timeout: 240 } })).toMatch(/^[?.]{6}!+$/);
+});
+
 test('a new primary knows what was usual on the old one', async () => {
   const cluster = await usedTo(CALM);
   cluster.watch = cluster.newWatch();

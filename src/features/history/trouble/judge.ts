@@ -1,7 +1,7 @@
 // Decides whether applications fail or queue far more than usual, and since when.
 import { roughText } from '../report/words.ts';
 import { lowerMedian, sum } from '../series.ts';
-import { DAY_MS, MINUTE_MS, SLICE_MS } from '../tiers.ts';
+import { DAY_MS, MINUTE_MS } from '../tiers.ts';
 import { meanReading, type Reading } from './reading.ts';
 import { BUSY_PER_S, learned, NOTHING_USUAL, regularStatements, type Usual } from './usual.ts';
 
@@ -23,7 +23,8 @@ const TO_BEGIN = { factor: 5, requests: 3, slowS: 0.25, pace: 0.7, errorsPerS: 0
 type Limits = typeof TO_BEGIN;
 /** Lower, so that trouble near a limit is one alert. */
 const TO_LAST: Limits = { factor: 3, requests: 2, slowS: 0.15, pace: 0.8, errorsPerS: 0.25, errorShare: 0.01 };
-/** With under a minute of traffic to compare with, only what no application could take for usual counts. */
+const YOUNG_SLICES = 3;
+/** With fewer slices to compare with, only what no application could take for usual counts. */
 const WHILE_YOUNG: Limits = { ...TO_BEGIN, slowS: 0.5, errorShare: 0.25 };
 
 /** A minute touches seven slices. Trouble begins with `bad` of them, and ends with `calm` good ones in a row. */
@@ -36,7 +37,7 @@ export function isDecided({ window }: Judgement): boolean {
 /** Adds the slice that started `at`. */
 export function judged(before: Judgement, at: number, reading: Reading): Judgement {
   const { usual, sinceMs } = before;
-  const limits = sinceMs === undefined ? (usual.slices < MINUTE_MS / SLICE_MS ? WHILE_YOUNG : TO_BEGIN) : TO_LAST;
+  const limits = sinceMs === undefined ? (usual.slices < YOUNG_SLICES ? WHILE_YOUNG : TO_BEGIN) : TO_LAST;
   const window = [
     ...before.window.filter((it) => Math.abs(at - it.at) < WINDOW.spanMaxMs),
     { at, reading, isBad: symptomIn(reading, usual, limits) !== undefined },
