@@ -41,11 +41,14 @@ export type Count =
   | 'full_ms'
   /** The part of the idle time in transactions that was in long pauses. */
   | 'paused_ms'
-  /** The time of the sessions that served an application's request, and the part of it in waits for locks. Kornak 0.8 lacks both. */
+  /** The time of the applications' busy sessions, the part of it that served requests, and the part of that in waits for locks. */
+  | 'client_ms'
   | 'request_ms'
   | 'blocked_ms'
   /** The number of calls of all statements. */
   | 'calls'
+  /** The time that `calls` covers, if pg_stat_statements was read. Kornak 0.8 lacks this, and the three above `calls`. */
+  | 'calls_ms'
   /** The sum over the clients that waited in PgBouncer. Only the leader counts them. */
   | 'pool_ms'
   /** The machine's CPU time in ticks of 10 ms: all, the used part, and the parts of the hypervisor and of PostgreSQL. */

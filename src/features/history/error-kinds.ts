@@ -92,6 +92,11 @@ const ERROR_KINDS = {
     reason: 'a disk was full, or temporary files reached temp_file_limit',
     hint: 'Run "kornakctl doctor" to see what uses the space.',
   },
+  file: {
+    pattern: /^invalid page in block|^could not (read|write) blocks? |Too many open files|Input\/output error/,
+    reason: 'a file was damaged, or could not be read or written',
+    hint: `Read the kernel's log, and run "kornakctl doctor".`,
+  },
   memory: {
     pattern: /^out of (shared )?memory|Cannot allocate memory/,
     reason: 'memory or the lock table ran out',

@@ -2,13 +2,6 @@ import { PROBE_NAME } from '../../config/features/probe.ts';
 import { AUTH_USER } from '../routing/pgbouncer/auth-sql.ts';
 import type { LogEntry } from './record/log-entries.ts';
 
-/** `[[:<:]]` is the start of a word. */
-const ABOUT_THE_SERVER = [
-  `[[:<:]](pg_(?!sleep|notify|temp|(try_)?advisory)|current_setting|set_config|${PROBE_NAME}|${AUTH_USER})`,
-  '[[:<:]](to_reg[a-z]+|has_[a-z]+_privilege)[(]',
-  '^(set|show|checkpoint|select [$]1$)',
-];
-
 /**
  * pg_stat_statements records no application name. Kornak's statements are those of the probe and of PgBouncer's lookup
  * role, the login check of the rewind role, and those of the agent's superuser that concern the server or these roles.
@@ -16,15 +9,17 @@ const ABOUT_THE_SERVER = [
  */
 export const IS_OWN = `(datname = '${PROBE_NAME}' or rolname in ('${PROBE_NAME}', '${AUTH_USER}')
   or query ~ '^SELECT name FROM unnest.*WHERE NOT has_function_privilege[(]name,'
-  or rolname = session_user and query ~* any (array['${ABOUT_THE_SERVER.join("', '")}'])) is true`;
+  or rolname = session_user and query ~* any (array[
+    '[[:<:]](pg_(?!sleep|notify|temp|(try_)?advisory)|current_setting|set_config|${PROBE_NAME}|${AUTH_USER})',
+    '[[:<:]](to_reg[a-z]+|has_[a-z]+_privilege)[(]',
+    '^(set|show|checkpoint|select [$]1$)'])) is true`;
 
 /** A pattern for the application names of Kornak's and pgBackRest's sessions. */
-export const OWN_APPLICATIONS = '^(Kornak|pgBackRest) ';
+export const OWN_APPLICATIONS = '^([Kk]ornak|pgBackRest) ';
 
-const OWN_STATEMENT = new RegExp(
-  [...ABOUT_THE_SERVER, '^analyze'].join('|').replaceAll('[[:<:]]', String.raw`\b`),
-  'i',
-);
+/** Narrower than `IS_OWN`, because an error that is wrongly left out can hide an outage. */
+const OWN_STATEMENT =
+  /\bpg_(?!sleep|notify|temp|catalog|(try_)?advisory)|\bcurrent_setting\('\w+'|^(set|show|checkpoint|analyze)\b[^;]*$/i;
 
 /** A plain log has no application name, so the user and the statement must tell. `agentRoles` are those that the agent logs in as. */
 export function isOwnEntry({ user, application, statement, text }: LogEntry, agentRoles: readonly string[]): boolean {

@@ -24,7 +24,7 @@ test('one alert lasts through two incidents and a restart of the agent', { timeo
   const sent = () => http.notifications().filter(({ alert }) => alert === 'requests_failing');
   const closed = new AbortController();
   const buyers = runBuyers(primary, closed.signal);
-  await sleep(40_000);
+  await sleep(45_000);
 
   await INCIDENTS['a slow standby']({ primary, replica }, INCIDENT_MS);
   expect.soft(sent()[0]?.summary).toContain(`Commits waited for the standby ${replica.name}`);

@@ -2,7 +2,8 @@
 // KORNAK_TEST_SHOP_MINUTES sets the length.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { busyShopMissing, RENTED_DISK, SHOP_SIZE } from '../../../lab/busy-shop/busy-shop.ts';
+import { type BusyShop, busyShopMissing, RENTED_DISK, SHOP_SIZE } from '../../../lab/busy-shop/busy-shop.ts';
+import { VIRTUAL_IP } from '../../../lab/drivers/driver-lab.ts';
 import { MINUTE_MS, SLICE_MS } from '../../../src/features/history/tiers.ts';
 import { recordedShop } from './recorded-shop.ts';
 
@@ -10,15 +11,24 @@ const MINUTES = Number(process.env['KORNAK_TEST_SHOP_MINUTES'] ?? 3);
 const SIZE = MINUTES < 10 ? { totalMB: 300, hotMB: 200, buffersMB: 512 } : SHOP_SIZE;
 /** A calm part, and one for each of the five events. */
 const PART_MS = (MINUTES * MINUTE_MS) / 6;
-const JOB_S = Math.round((0.6 * PART_MS) / 1_000);
+const JOB_MS = 0.6 * PART_MS;
+const WORKERS = 4;
+const REPORT = 'SELECT count(DISTINCT md5(description || n)) FROM old_orders, generate_series(1, 5) n';
+const BULK_LOAD = `INSERT INTO imported SELECT n, repeat('.', 200) FROM generate_series(1, 5000) n`;
 
-const repeated = (statements: string): string => `SET application_name = nightly; SET ROLE shop;
-  DO $$ BEGIN WHILE clock_timestamp() < now() + interval '${JOB_S} s' LOOP ${statements}; END LOOP; END $$`;
-const REPORT = repeated('PERFORM count(DISTINCT md5(description || id)) FROM old_orders');
-/** About 5 MB a second. */
-const BULK_LOAD = repeated(
-  `INSERT INTO imported SELECT n, repeat('.', 200) FROM generate_series(1, 5000) n; PERFORM pg_sleep(0.25)`,
-);
+/** The workers share the shop's user and its pool in PgBouncer. Each starts its statement at most once a second. */
+async function runJob({ cluster }: BusyShop, statement: string): Promise<string> {
+  const end = AbortSignal.timeout(JOB_MS);
+  const work = async (): Promise<void> => {
+    while (!end.aborted) {
+      const psql = ['psql', '-Xq', cluster.url(VIRTUAL_IP, 6432), '-c', statement];
+      const [{ code, stderr }] = await Promise.all([cluster.onApp(psql, { timeoutMs: 5 * MINUTE_MS }), sleep(1_000)]);
+      expect(code, stderr).toBe(0);
+    }
+  };
+  await Promise.all(Array.from({ length: WORKERS }, work));
+  return '';
+}
 
 const OPTIONS = { timeout: (MINUTES + 10) * MINUTE_MS };
 
@@ -32,8 +42,8 @@ test.skipIf(busyShopMissing() !== undefined)('ordinary work raises no alert', OP
   const visitors = await shop.startVisitors();
   const events = {
     calm: () => Promise.resolve(''),
-    report: () => primary.sql(REPORT, 'shop', 3 * PART_MS),
-    'bulk-load': () => primary.sql(BULK_LOAD, 'shop', 3 * PART_MS),
+    report: () => runJob(shop, REPORT),
+    'bulk-load': () => runJob(shop, BULK_LOAD),
     backup: () => ctl('backup create'),
     settings: () => ctl('edit-config --force -p work_mem=9MB'),
     switchover: () => ctl('switchover --force'),

@@ -10,11 +10,16 @@ import { VENDURE } from '../../../lab/applications/vendure.ts';
 import { LoopDisk } from '../../../lab/faults/loop-disk.ts';
 import { HARDWARE_OPTIONS, hardwareMissing } from '../../../lab/hardware/hardware.ts';
 import type { LoadReport } from '../../../src/features/history/model.ts';
+import { Directory } from '../../../src/features/history/store/directory.ts';
+import { HistoryStore } from '../../../src/features/history/store/store.ts';
+import { SLICE_MS } from '../../../src/features/history/tiers.ts';
+import type { Slice } from '../../../src/features/history/usage.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
 import { newClient } from '../../../src/local/writer/session.ts';
 import { LONG_LEASE, ownCluster, START_MS_MAX } from '../../support/cluster-fixtures.ts';
 import { type TestCluster, until } from '../../support/kornak-cluster.ts';
+import { firstTrouble } from '../../support/mock-history.ts';
 import { NEEDS_PROXIES, ownProxies } from '../../support/routing.ts';
 import { Buyers, furnish, happen, nextSlice, type Period } from './open-shop.ts';
 import { outcomeOf, PUBLISHED_INCIDENTS } from './published-incidents.ts';
@@ -22,6 +27,8 @@ import { outcomeOf, PUBLISHED_INCIDENTS } from './published-incidents.ts';
 const RESULTS = join(PACKAGE_ROOT, 'build/results/history-unseen');
 const LOGIN = { user: 'vendure', database: 'vendure', password: 'shop-password' };
 const HEALTHY_MS = 30_000;
+/** If orders take this long, five buyers wait at a time. */
+const QUEUED_MS = 4_000;
 const IS_MISSING = NEEDS_PROXIES[0] || (nodeMissing() ?? hardwareMissing()) !== undefined;
 
 /** Setup's parameters for statistics, and what the incidents need. */
@@ -81,6 +88,17 @@ async function saveHistory({ dir }: TestCluster): Promise<void> {
   if (history !== undefined) await cp(join(dir, history), join(RESULTS, 'history'), { recursive: true });
 }
 
+/** An incident is too short for the alert, so its first slice is repeated for a minute, after the healthy stretch. */
+async function replayedAlert(healthy: Period, incident: Period): Promise<string | undefined> {
+  const store = new HistoryStore(new Directory(join(RESULTS, 'history')));
+  const slices: Slice[] = [];
+  for await (const slice of store.slices({ from_ms: healthy.from - HEALTHY_MS, to_ms: incident.to }, SLICE_MS)) {
+    if (slice.at < healthy.to) slices.push(slice);
+    if (slice.at === incident.from) slices.push(...Array.from({ length: 7 }, () => slice));
+  }
+  return firstTrouble(slices);
+}
+
 test.skipIf(IS_MISSING)('the history explains ten published incidents', { timeout: 900_000 }, async () => {
   await rm(RESULTS, { recursive: true, force: true });
   await mkdir(RESULTS, { recursive: true });
@@ -103,6 +121,15 @@ test.skipIf(IS_MISSING)('the history explains ten published incidents', { timeou
   for (const incident of PUBLISHED_INCIDENTS) await record(incident.name, await happen(incident, stage, login));
   await sleep(3_000);
   await buyers.stop();
+
+  await saveHistory(cluster);
+  for (const [name, period] of periods) {
+    const { failed, meanMs } = buyers.during(period);
+    const alert = await replayedAlert({ from, to: from + HEALTHY_MS }, period);
+    await appendFile(join(RESULTS, 'alerts.jsonl'), `${JSON.stringify({ name, failed, meanMs, alert })}\n`);
+    if (failed > 0 || meanMs >= QUEUED_MS) expect.soft(alert, name).toBeDefined();
+    if (name === 'healthy') expect.soft(alert).toBeUndefined();
+  }
 
   const outcomes: Record<string, string> = {};
   for (const [name, period] of periods) {

@@ -46,6 +46,7 @@ function healthyHours(seed: number, callsPerS: number): Slice[] {
     const counts = {
       ms: SLICE_MS,
       calls,
+      calls_ms: SLICE_MS,
       transactions: calls / 5,
       rollbacks: poisson(calls / 2_000),
       logins: poisson(2),

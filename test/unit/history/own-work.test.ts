@@ -43,7 +43,7 @@ test.each(['stderr', 'csvlog', 'jsonlog'] as const)("only the applications' requ
     ['shop', 'web', ENDED, ''],
     ['shop', 'web', ENDED, 'select from orders'],
     ['shop', 'web', TIMEOUT, 'select from pg_class'],
-    ['postgres', 'web', TIMEOUT, 'select from orders'],
+    ['postgres', 'web', TIMEOUT, "set lock_timeout = 1; select from orders where id = current_setting('app.id')"],
   ];
   const entries = entriesIn(`${lines.map(FORMATS[format]).join('\n')}\n`, format);
   expect(errorsIn(entries, ['postgres'])).toEqual({ ended: 1, timeout: 2 });

@@ -15,6 +15,7 @@ interface Load {
   readonly counts?: Counts;
   readonly errors?: Series;
   readonly isReplica?: true;
+  readonly lacksCalls?: true;
 }
 
 const MINUTE = 6;
@@ -56,10 +57,17 @@ class Cluster {
   }
 
   /** One character for each slice: `!` is trouble, `.` is none, and `?` is undecided. */
-  async run(slices: number, { queries, counts, errors = {}, isReplica }: Load): Promise<string> {
+  async run(slices: number, { queries, counts, errors = {}, isReplica, lacksCalls }: Load): Promise<string> {
     const calls = sum(queries.map((it) => it.calls));
     const usual = { calls, rollbacks: total(errors), transactions: calls + total(errors) + OWN_TRANSACTIONS };
-    const details = { errors, counts: { ...usual, request_ms: sum(queries.map(({ ms }) => ms)), ...counts } };
+    const sessions = {
+      request_ms: sum(queries.map(({ ms }) => ms)),
+      client_ms: sum(queries.map(({ waits }) => total(waits))),
+    };
+    const details = {
+      errors,
+      counts: { ...usual, ...sessions, ...(!lacksCalls && { calls_ms: SLICE_MS }), ...counts },
+    };
     let states = '';
     for (; states.length < slices; this.at += SLICE_MS) {
       await this.watch.take(sliceOf(this.at, queries, { details, is_leader: isReplica !== true }));
@@ -77,13 +85,14 @@ async function usedTo(load: Load, slices = HOUR): Promise<Cluster> {
 
 const uncounted = (transactions: number, requests: number): Load => ({
   queries: [],
+  lacksCalls: true,
   counts: { transactions, request_ms: requests * SLICE_MS },
 });
 
 test.each<[string, Load, Load, RegExp]>([
   ['timeouts behind a lock', CALM, TIMEOUTS, /^10 requests a second fail, and 10 requests wait/],
   ['the same on a cluster that was idle', IDLE, TIMEOUTS, /^10 requests a second fail/],
-  ['a cold cache', CALM, COLD, /^18 requests wait at a time, and 25% of the usual work gets done$/],
+  ['a cold cache', CALM, COLD, /^18 requests wait at a time, while 25% of the usual work gets done$/],
   ['a cold cache without pg_stat_statements', uncounted(1_000, 0.2), uncounted(300, 20), /^20 requests wait/],
   [
     "a queue in the application's pool of five",
@@ -98,6 +107,25 @@ test.each<[string, Load, Load, RegExp]>([
     /^319 requests/,
   ],
   ['one query that no longer finishes', CALM, { queries: [...shop().slice(1), running('list', 12)] }, /^12 requests/],
+  [
+    'timeouts on one table of a busy server',
+    { queries: shop(4_000) },
+    { ...TIMEOUTS, queries: shop(4_000) },
+    /^10 requests a second fail/,
+  ],
+  [
+    "a new query that fills the application's pool",
+    CALM,
+    { queries: [...shop(8), queryUsage('new', 33, 3_000)] },
+    /^9.9 requests wait/,
+  ],
+  ['connections that all hang in old transactions', CALM, { ...IDLE, counts: { client_ms: 2e5 } }, /^20 requests wait/],
+  [
+    'a constraint that fails every order',
+    CALM,
+    { queries: shop().slice(0, 2), errors: { constraint: 400 } },
+    /^40 requests/,
+  ],
   ['a column that is missing', CALM, { ...CALM, errors: { schema: 200 } }, /^20 requests a second fail$/],
   ['a wrong password', CALM, { queries: [], errors: { login: 200 } }, /^20 requests a second fail/],
   [
@@ -129,6 +157,12 @@ test.each<[string, Load, Load]>([
     { queries: [...shop(), queryUsage('add', 5_000, 1)], errors: { constraint: 300 } },
   ],
   ['a bulk load on an idle cluster', IDLE, { queries: [queryUsage('copy', 100, 800)] }],
+  [
+    'a bulk load with more workers than its pool',
+    { queries: shop(10) },
+    { queries: [...shop(10), queryUsage('copy', 200, 1_000)], counts: { pool_ms: 3e5 } },
+  ],
+  ['the loss of pg_stat_statements', { queries: shop(400, 40) }, uncounted(1_260, 4.8)],
   ['a quiet night', CALM, IDLE],
   ['ten times the traffic', CALM, { queries: shop(4_000, 8) }],
   [
@@ -179,6 +213,21 @@ test('an outage in the first minute of a cluster is trouble', async () => {
 test('the failure of one statement in six does not become usual for a young cluster', async () => {
   const cluster = await usedTo(CALM, 4);
   expect(await cluster.run(HOUR, { ...CALM, errors: { timeout: 240 } })).toMatch(/^[?.]{6}!+$/);
+});
+
+test('trouble begins and ends if pg_stat_statements is read only in every second slice', async () => {
+  const cluster = new Cluster();
+  const run = async (calls: number, meanMs: number): Promise<string> => {
+    const unread = uncounted(3 * calls, (3 * calls * meanMs) / SLICE_MS);
+    const queries = shop(2 * calls, meanMs).map((query) => ({ ...query, waits: { CPU: calls * meanMs } }));
+    let states = '';
+    while (states.length < 4 * MINUTE)
+      states +=
+        (await cluster.run(1, { queries, counts: { ...unread.counts, calls_ms: 2 * SLICE_MS } })) +
+        (await cluster.run(1, unread));
+    return states;
+  };
+  expect([await run(400, 40), await run(400, 600), await run(400, 40)].join()).toMatch(/^\?+\.+,\.{6}!+,!{3}\.+$/);
 });
 
 test('a new primary knows what was usual on the old one', async () => {

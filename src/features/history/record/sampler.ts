@@ -11,13 +11,13 @@ import { MINUTE_MS, SLICE_MS, TIERS } from '../tiers.ts';
 import { type QueryUsage, type Slice, UsageSum } from '../usage.ts';
 import { clusterCharts, poolQueues } from './cluster-charts.ts';
 import { type CounterReader, sharedCounters } from './counters.ts';
-import { type Differences, lowBitsOf } from './differences.ts';
+import { lowBitsOf } from './differences.ts';
 import { ErrorCounter } from './errors.ts';
 import { runnableThreads } from './host-counters.ts';
 import { TextLookup } from './lookup.ts';
 import { MarkKeeper } from './marks.ts';
 import { sampleSessions } from './sessions.ts';
-import { StatementCounter } from './statements.ts';
+import { type Counted, StatementCounter } from './statements.ts';
 import { TextKeeper } from './texts.ts';
 import { Variants } from './variants.ts';
 import { WorkloadCounter } from './workload.ts';
@@ -163,7 +163,7 @@ export class Sampler {
 
   /** Merges the variants of each statement first. Otherwise each of them could be too small to be kept. */
   async #addQueries(): Promise<void> {
-    const { queries: counted = [], otherMs = 0, otherCalls = 0 } = (await this.#countStatements()) ?? {};
+    const { queries: counted = [], otherMs = 0, otherCalls = 0, spanMs = 0 } = (await this.#countStatements()) ?? {};
     const all = [...counted, ...this.#sampledQueries.splice(0)];
     await this.#attempt('query texts', async () => {
       const { keys, isUrgent } = this.#variants.unknown(counted);
@@ -175,15 +175,15 @@ export class Sampler {
     this.#usage.add({
       queries,
       statement_ms: otherMs + sum(queries.map(({ ms }) => ms)),
-      details: { counts: { calls } },
+      details: { counts: { calls, calls_ms: spanMs } },
     });
   }
 
-  async #countStatements(): Promise<Differences | undefined> {
+  async #countStatements(): Promise<Counted | undefined> {
     if (!this.#statements.isDue(performance.now(), this.#isBusy)) return undefined;
     const sampled = new Set([...this.#rawTexts.keys()].map(lowBitsOf));
     const mayLeaveOut = (bits: number): boolean => this.#variants.isSingle(bits) && !sampled.has(bits);
-    let counted: Differences | undefined;
+    let counted: Counted | undefined;
     await this.#sql('pg_stat_statements', async (query) => {
       counted = await this.#statements.read(query, performance.now(), mayLeaveOut);
     });

@@ -24,7 +24,8 @@ interface Group extends ClientName {
   readonly sessions: number;
   /** How many have just logged in. */
   readonly young: number;
-  /** How many match `IS_REQUEST`. */
+  /** How many match `IS_CLIENT` and `IS_REQUEST`. */
+  readonly clients: number;
   readonly requests: number;
   readonly is_own: boolean;
   readonly text: string;
@@ -42,9 +43,10 @@ const IS_AUTOVACUUM = `backend_type = 'autovacuum worker'`;
 const TEXT = `case when ${IS_AUTOVACUUM} then 'VACUUM' else ${sendable('query')} end`;
 
 const IS_OWN_SESSION = `application_name ~ '${OWN_APPLICATIONS}'`;
-/** An old transaction is a job's or a report's, unless others hold it up. Applications sleep and wait for advisory locks on purpose. */
-const IS_REQUEST = `backend_type = 'client backend' and not ${IS_OWN_SESSION}
-  and coalesce(wait_event, '') not in ('advisory', 'extend', 'PgSleep')
+/** Applications sleep and wait for advisory locks on purpose, and bulk loads wait to extend a table. */
+const IS_CLIENT = `backend_type = 'client backend' and not ${IS_OWN_SESSION} and coalesce(wait_event, '') not in ('advisory', 'extend', 'PgSleep')`;
+/** An old transaction is usually a job's or a report's, unless others hold it up. */
+const IS_REQUEST = `${IS_CLIENT}
   and (coalesce(xact_start, query_start) > now() - interval '20s' or wait_event_type = 'Lock' or wait_event = 'SyncRep')`;
 
 /** The columns `application` and `user` of a row of pg_stat_get_activity. */
@@ -63,6 +65,7 @@ function activeSql(version: number): string {
         when wait_event = 'SyncRep' then wait_event when wait_event = 'WALWrite' then 'IO' else coalesce(wait_event_type, 'CPU') end as wait,
       wait_event_type || ':' || wait_event as event, ${CLIENT},
       count(*)::int as sessions, count(*) filter (where backend_type = 'client backend' and backend_start > now() - interval '1s')::int as young,
+      count(*) filter (where ${IS_CLIENT})::int as clients,
       count(*) filter (where ${IS_REQUEST})::int as requests, bool_or(${IS_OWN_SESSION}) as is_own,
       min(case when state like '%(aborted)' then '' else ${TEXT} end collate "C") as text
     from pg_stat_get_activity(null) join pg_database d on d.oid = datid
@@ -162,6 +165,7 @@ function detailsOf(groups: readonly Group[], weightMs: number): Details {
     ),
     counts: {
       paused_ms: sum(paused.map(({ sessions }) => sessions)) * weightMs,
+      client_ms: sum(groups.map(({ clients }) => clients)) * weightMs,
       request_ms: requestMs(groups),
       blocked_ms: requestMs(active.filter(({ wait }) => wait === 'Lock')),
     },

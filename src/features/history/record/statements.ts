@@ -3,6 +3,7 @@ import type { Query } from '../../feature.ts';
 import { MINUTE_MS, SLICE_MS } from '../tiers.ts';
 import { type Differences, differences, ENTRY_BYTES, type Filter, readingSql } from './differences.ts';
 
+export type Counted = Differences & { readonly spanMs: number };
 type Extension = Readonly<{ schema: string; minor: number; names: Record<string, string>; started: string }>;
 
 const EXTENSION = `
@@ -53,7 +54,7 @@ export class StatementCounter {
   }
 
   /** The calls since the last reading. */
-  async read(query: Query, atMs: number, filter: Filter): Promise<Differences | undefined> {
+  async read(query: Query, atMs: number, filter: Filter): Promise<Counted | undefined> {
     const [extension] = (await query(EXTENSION)) as readonly Extension[];
     this.schema = extension?.schema ?? null;
     if (extension === undefined) return undefined;
@@ -67,6 +68,7 @@ export class StatementCounter {
     const source = `${extension.started} ${extension.minor}`;
     this.#last = { atMs, source, reset, totals };
     if (last?.source !== source || atMs - last.atMs > BREAK_MS) return undefined;
-    return differences(last.reset === reset ? last.totals : Buffer.alloc(0), totals, extension.names, filter);
+    const earlier = last.reset === reset ? last.totals : Buffer.alloc(0);
+    return { ...differences(earlier, totals, extension.names, filter), spanMs: atMs - last.atMs };
   }
 }

@@ -4,7 +4,7 @@ import { type LoadFinding, WAIT_NAMES } from '../model.ts';
 import { sum, top } from '../series.ts';
 import { type Cause, STAGES } from './causes/cause.ts';
 import { clientCauses } from './causes/clients.ts';
-import { coldCacheCause, lastInterruption } from './causes/cold-cache.ts';
+import { coldCacheCause } from './causes/cold-cache.ts';
 import { machineCauses } from './causes/machine.ts';
 import { spreadCause } from './causes/spread.ts';
 import { busiestFinding, statementCauses } from './causes/statements.ts';
@@ -87,7 +87,7 @@ function explainsMost(causes: readonly Cause[], { addedMs, slowdown }: Evidence)
 }
 
 function outageCauses({ marks }: Evidence, { state }: Symptoms): readonly Cause[] {
-  const change = lastInterruption(marks);
+  const change = marks.findLast(({ kind }) => ['failover', 'switchover', 'restart'].includes(kind));
   if (change === undefined || (change.kind !== 'failover' && state !== 'worse' && state !== 'quieter')) return [];
   const finding: LoadFinding = {
     kind: 'outage',

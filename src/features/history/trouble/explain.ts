@@ -20,11 +20,9 @@ export async function explainTrouble(context: FeatureContext<'history'>, period:
   const url = dashboardLink(context, period);
   try {
     const { findings } = await clusterLoad(source, { ...period, isOneMember: false, budgetMs: BUDGET_MS });
-    const {
-      summary: cause = 'The history cannot tell why.',
-      query,
-      hint,
-    } = findings.find((it) => it.kind !== 'gap') ?? {};
+    // Without the leader's part, the other findings are about the replicas.
+    if (findings[0]?.kind === 'gap') return { cause: 'Its history could not be read in time.', url };
+    const { summary: cause = 'The history cannot tell why.', query, hint } = findings[0] ?? {};
     const shown = query && (query.length > QUERY_CHARS ? `${query.slice(0, QUERY_CHARS)}…` : query);
     return { cause, query: shown || undefined, hint, url };
   } catch (error) {

@@ -5,6 +5,7 @@ import type { Counts } from '../details.ts';
 import { errorKindNamed } from '../error-kinds.ts';
 import type { Series } from '../model.ts';
 import { added, sum, total } from '../series.ts';
+import { SLICE_MS } from '../tiers.ts';
 import { timeOf, type Usage } from '../usage.ts';
 
 export const FIGURES = z.object({
@@ -14,6 +15,8 @@ export const FIGURES = z.object({
   errors: z.number(),
   /** The errors of the kinds that applications do not provoke on purpose. */
   faults: z.number(),
+  /** The applications' busy sessions, with jobs and reports. */
+  clients: z.number(),
   /** The requests that were in PostgreSQL or waited in PgBouncer. */
   requests: z.number(),
   /** Those that waited for a lock or in PgBouncer. */
@@ -23,6 +26,8 @@ export type Figures = Shape<typeof FIGURES>;
 
 export interface Reading {
   readonly figures: Figures;
+  /** False if pg_stat_statements was not read. */
+  readonly hasCalls: boolean;
   /** By statement. */
   readonly calls: Series;
   readonly sessions: Series;
@@ -32,33 +37,44 @@ export function figuresFrom(valueOf: (name: keyof Figures) => number): Figures {
   return Object.fromEntries(FIGURES.keyof().options.map((name) => [name, valueOf(name)])) as Figures;
 }
 
-/** `usage` must have samples. `nameOf` gives a query the name that it has on every member. */
+/** `nameOf` gives a query the name that it has on every member. */
 export function readingOf(usage: Usage, nameOf = (key: string): string => key): Reading {
-  const { sampled_ms: ms, queries, details: { errors = {} } = {} } = usage;
+  const { queries, details: { errors = {} } = {} } = usage;
+  const ms = usage.sampled_ms || SLICE_MS;
   const counts: Counts = usage.details?.counts ?? {};
-  const rate = (count = 0): number => (1_000 * count) / (counts.ms ?? ms);
+  const rate = (count = 0, spanMs = counts.ms ?? ms): number => (1_000 * count) / spanMs;
+  const callsMs = counts.calls_ms ?? ms;
   const withPool = (sessionMs = 0): number => (sessionMs + (counts.pool_ms ?? 0)) / ms;
   const faults = Object.entries(errors).filter(([kind]) => errorKindNamed(kind).mayBeRoutine !== true);
   return {
     figures: {
-      calls: rate(counts.calls),
+      calls: rate(counts.calls, callsMs),
       transactions: rate(counts.transactions),
       rollbacks: rate(counts.rollbacks),
       errors: rate(total(errors)),
       faults: rate(sum(faults.map(([, count]) => count))),
+      clients: (counts.client_ms ?? 0) / ms,
       requests: withPool(counts.request_ms),
       queued: withPool(counts.blocked_ms),
     },
-    calls: added(queries.map((query) => ({ [nameOf(query.key)]: rate(query.calls) }))),
-    sessions: added(queries.map((query) => ({ [nameOf(query.key)]: timeOf(query) / ms }))),
+    hasCalls: counts.calls_ms !== undefined,
+    calls: added(queries.map((query) => ({ [nameOf(query.key)]: rate(query.calls, callsMs) }))),
+    sessions: added(
+      queries.map((query) => ({ [nameOf(query.key)]: timeOf({ ...query, ms: (query.ms * ms) / callsMs }) / ms })),
+    ),
   };
 }
 
 export function meanReading(readings: readonly Reading[]): Reading {
-  const mean = (part: keyof Reading): Series =>
+  const mean = (part: 'figures' | 'calls' | 'sessions'): Series =>
     Object.fromEntries(
       Object.entries(added(readings.map((it) => it[part]))).map(([name, value]) => [name, value / readings.length]),
     );
   const figures = mean('figures');
-  return { figures: figuresFrom((name) => figures[name] ?? 0), calls: mean('calls'), sessions: mean('sessions') };
+  return {
+    figures: figuresFrom((name) => figures[name] ?? 0),
+    hasCalls: readings.some((it) => it.hasCalls),
+    calls: mean('calls'),
+    sessions: mean('sessions'),
+  };
 }

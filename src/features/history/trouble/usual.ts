@@ -37,7 +37,9 @@ export const BUSY_PER_S = { calls: 2, transactions: 25 };
 const REGULAR = { callS: 0.25, callsPerS: 0.5, presence: 0.2 };
 const KEPT = { regular: 30, newcomers: 15 };
 
-export function regularStatements({ statements }: Usual): readonly Statement[] {
+/** Empty if the reading cannot be compared with them. */
+export function regularStatements({ statements }: Usual, { hasCalls }: Reading): readonly Statement[] {
+  if (!hasCalls) return [];
   return statements.filter((it) => it.presence >= REGULAR.presence && it.sessions < REGULAR.callS * it.calls);
 }
 

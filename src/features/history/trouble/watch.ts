@@ -44,7 +44,8 @@ export class TroubleWatch {
   /** Resolves when `trouble` is up to date. Never rejects. */
   async take(slice: Slice, nameOf?: (key: string) => string): Promise<void> {
     if (!slice.is_leader) [this.#judgement, this.#explained] = [undefined, undefined];
-    if (!slice.is_leader || slice.sampled_ms === 0) return;
+    // A server that is too busy to be sampled still logs its errors.
+    if (!slice.is_leader || (slice.sampled_ms === 0 && slice.details?.errors === undefined)) return;
     const stored = this.#stored();
     const own = this.#judgement ?? stored;
     // etcd may have answered only after the first slices.

@@ -1,5 +1,5 @@
 // A server that has just been promoted or restarted, and reads its working set from the disk.
-import type { LoadFinding, Mark } from '../../model.ts';
+import type { LoadFinding } from '../../model.ts';
 import { sum, top } from '../../series.ts';
 import type { Usage } from '../../usage.ts';
 import type { Evidence } from '../evidence.ts';
@@ -10,17 +10,13 @@ import { type Cause, STAGES } from './cause.ts';
 /** With the waits for a page that another session or an I/O worker reads. */
 const READS = /^IO:(DataFileRead|DataFilePrefetch|Aio)|^(IPC|LWLock):BufferIO$/i;
 const COLD = { ms: 20_000, share: 0.4, factor: 3, firstSteps: 3 };
-
-/** The last event that ended the sessions on a server. */
-export function lastInterruption(marks: readonly Mark[]): Mark | undefined {
-  return marks.findLast(({ kind }) => ['failover', 'switchover', 'restart'].includes(kind));
-}
+const EMPTY_THE_CACHE = new Set(['failover', 'switchover', 'rolling restart', 'restore', 'upgrade']);
 
 /** It needs no period before, whose history may have gone with the old primary. */
 export function coldCacheCause({ loads, marks, now, before }: Evidence): Cause | undefined {
-  const change = lastInterruption(marks);
+  const change = marks.findLast(({ kind }) => EMPTY_THE_CACHE.has(kind));
   const [load] = top(loads, ({ usage }) => readMs(usage), 1);
-  if (change === undefined || load === undefined || !hasBegunAt(change.at_ms, load)) return undefined;
+  if (change === undefined || load === undefined || !hasBegunAt(change.end_ms ?? change.at_ms, load)) return undefined;
   const ms = readMs(load.usage);
   if (ms < Math.max(COLD.ms, COLD.share * now.activeMs, COLD.factor * readMs(before ?? {}))) return undefined;
   const finding: LoadFinding = {

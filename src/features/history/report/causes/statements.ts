@@ -57,7 +57,9 @@ function ownCause({ row, addedMs, usage }: RankedQuery, { marks }: Evidence): Ca
     hint: sentences(event && `At that time, there was a ${event.text}.`, 'It ends by itself.'),
     charts: ['checkpointBytesPerS', 'diskLatencyMs'],
   };
-  return { finding, stage: STAGES.origin, ms: addedMs, diskMs: usage.waits?.['IO'], addsWork: true };
+  // A session that only waits, as for a checkpoint, comes after the causes that the applications waited for.
+  const stage = row.wait === 'IO' || row.wait === 'CPU' ? STAGES.origin : STAGES.queue;
+  return { finding, stage, ms: addedMs, diskMs: usage.waits?.['IO'], addsWork: true };
 }
 
 function isCulprit(query: RankedQuery, evidence: Evidence, explained: readonly string[]): boolean {
