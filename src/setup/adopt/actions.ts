@@ -5,9 +5,9 @@ import { slotNameOf } from '../../core/layout/slot-name.ts';
 import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
 import { isTableSyncSlot } from '../../core/model/logical-slot.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
-import { roleStatements } from '../../postgres/bootstrap/create-roles.ts';
-import { DYNAMIC_FILE } from '../../postgres/conf/shared-config-file.ts';
-import { scramVerifier } from '../../postgres/sql/password-verifier.ts';
+import { roleStatements } from '../../postgres/jobs/bootstrap/create-roles.ts';
+import { DYNAMIC_FILE } from '../../postgres/access/conf/shared-config-file.ts';
+import { scramVerifier } from '../../postgres/access/sql/password-verifier.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
 import { whyNotMember } from '../apply/cluster-actions.ts';
@@ -44,12 +44,18 @@ export const ADOPT_EXECUTORS: Executors<AdoptAction> = {
   resumeCluster: (runner, { changesStore }) => resumeCluster(runner, changesStore),
   restartInPlace: (runner, { isPrimary }) => {
     const role = isPrimary ? [] : ['--role', 'replica'];
-    return runner.call(RESTART_IN_PLACE, [runner.context.spec.name, runner.host.name, ...role], UNITS.agent);
+    const { spec, prepares = true } = runner.context;
+    return runner.call(RESTART_IN_PLACE, { args: [spec.name, runner.host.name, ...role], prepares }, UNITS.agent);
   },
   waitSlots: (runner, { candidate }) => waitSlots(runner, candidate),
   switchAndReturn: async (runner, { candidate }) => {
     if (candidate !== undefined) await checkAllLogged(runner);
-    await runner.call(SWITCH_AND_RETURN, { ...targetOf(runner), name: runner.host.name, candidate }, UNITS.agent);
+    const { prepares = true } = runner.context;
+    await runner.call(
+      SWITCH_AND_RETURN,
+      { ...targetOf(runner), name: runner.host.name, candidate, prepares },
+      UNITS.agent,
+    );
   },
   waitArchive,
   retireOld: (runner, { old }) => runner.call(RETIRE_OLD, { ...targetOf(runner), old }),

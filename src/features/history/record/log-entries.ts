@@ -1,7 +1,7 @@
 // Splits PostgreSQL's log into entries, each with what the log tells about its session and its statement.
 import { recordFromJson, textField } from '../../../core/layout/fields.ts';
-import type { LogFile } from '../../../postgres/diagnosis/log-files.ts';
-import { type LogMessage, messagesIn } from '../../../postgres/diagnosis/log-messages.ts';
+import type { LogFile } from '../../../postgres/access/logs/log-files.ts';
+import { type LogMessage, messagesIn } from '../../../postgres/access/logs/log-messages.ts';
 
 export interface LogEntry extends LogMessage {
   readonly user?: string | undefined;
