@@ -49,6 +49,11 @@ test.each(['stderr', 'csvlog', 'jsonlog'] as const)("only the applications' requ
   expect(errorsIn(entries, ['postgres'])).toEqual({ ended: 1, timeout: 2 });
 });
 
+test('the end of streaming at a switchover is no failed request', () => {
+  const line = `${TIME} [7] FATAL:  could not send end-of-streaming message to primary: no COPY in progress`;
+  expect(errorsIn(entriesIn(line, 'stderr'), [])).toEqual({});
+});
+
 const sampled = (id: string, wait: string, ms: number): QueryUsage => ({
   ...queryUsage(id, 0, 0),
   waits: { [wait]: ms },
@@ -92,6 +97,15 @@ test.each([
   const { findings } = await reportOf({ pg1, pg2 }, 6, { marks });
   expect(findings[0]?.summary).toMatch(/^The cache of pg2 was cold after the switchover from pg1 to pg2/);
   expect(findings.map(({ kind }) => kind)).not.toContain('new');
+});
+
+test('waits for the disk are not put on an idle replica when a report has just ended', async () => {
+  const pg1 = [
+    ...minute(-1, [queryUsage('report', 10, 3_000)]),
+    ...minute(0, [], { waits: { IO: 2e4, SyncRep: 6e4 } }),
+  ];
+  const pg2 = [...minute(-1, [], REPLICA), ...minute(0, [], REPLICA)];
+  expect(JSON.stringify((await reportOf({ pg1, pg2 }, 6)).findings)).toContain('the disk of pg1');
 });
 
 test('reads that begin long after a switchover are no cold cache', async () => {

@@ -58,10 +58,16 @@ export function errorsIn(entries: readonly LogEntry[], agentRoles: readonly stri
     entries.flatMap((entry) => {
       const message = entry.text.slice(0, MESSAGE_CHARS);
       if (!SEVERITIES.has(entry.severity)) return entry.severity === 'LOG' && isCrash(message) ? [{ crash: 1 }] : [];
-      const isHarmless = IGNORED.test(message) || (entry.statement === undefined && SESSION_ENDED.test(message));
+      const isHarmless = IGNORED.test(message) || hadNoRequest(entry, message);
       return isHarmless || isOwnEntry(entry, agentRoles) ? [] : [{ [errorKindOf(message)]: 1 }];
     }),
   );
+}
+
+/** An unknown error without a user or a statement comes from a background process, such as the WAL receiver. */
+function hadNoRequest({ user, statement }: LogEntry, message: string): boolean {
+  if (statement !== undefined) return statement.startsWith('START_REPLICATION');
+  return SESSION_ENDED.test(message) || (user === undefined && errorKindOf(message) === 'other');
 }
 
 function isCrash(message: string): boolean {

@@ -24,7 +24,7 @@ const OWN_CHECKPOINTS = 12;
 const BLOCK_BYTES = 8_192;
 
 /** The member on which the most time was added. */
-function busiestMember({ loads }: Evidence, wait: string): NamedLoad | undefined {
+function busiestMember({ loads }: Pick<Evidence, 'loads'>, wait: string): NamedLoad | undefined {
   const pace = ({ waits, statement_ms: ms, sampled_ms: sampledMs }: NamedLoad['usage']): number =>
     ((waits[wait] ?? 0) + ms) / (sampledMs || Infinity);
   return top(loads, (load) => pace(load.usage) - pace(load.before), 1)[0];
@@ -126,7 +126,7 @@ function checkpointFinding({ now, before, marks }: Evidence): LoadFinding | unde
 }
 
 function diskFinding(evidence: Evidence): LoadFinding | undefined {
-  const load = busiestMember(evidence, 'IO');
+  const load = busiestMember({ loads: evidence.loads.filter(({ usage }) => usage.waits['IO'] !== undefined) }, 'IO');
   const event = leadingEvent(evidence, /^IO:|^LWLock:WALWrite$/);
   // The query that writes temporary files is the cause of those waits.
   if (load === undefined || /^buffile/i.test(event)) return undefined;
