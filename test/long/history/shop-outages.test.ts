@@ -13,44 +13,54 @@ const CALM_MS = 50_000;
 const ALERT_MS = 120_000;
 const MIGRATION = `SET application_name = migrate; BEGIN; ALTER TABLE writes ADD note text; SELECT pg_sleep(600)`;
 
-test.skipIf(busyShopMissing() !== undefined)(
-  'a lock and a cold cache raise an alert',
-  { timeout: 900_000 },
-  async () => {
-    const { shop, ctl, keep, load } = await recordedShop('history-shop-outages', SIZE);
-    await ctl('edit-config --force --set kornak.cache.warm=false');
-    const nodeOf = await shop.cluster.roles();
-    const primary = nodeOf('leader');
-    await primary.sql(`ALTER ROLE shop SET lock_timeout = '1s'`);
-    await shop.settle();
-    await shop.warm([primary]);
-    await moveEtcdLeader(shop.cluster.nodes, primary);
-    for (const role of ['replica', 'sync_standby']) await shop.reboot(nodeOf(role), DISK);
-    await shop.lab.sendToPools('RECONNECT');
-    await shop.limitDisks(DISK);
-    const visitors = await shop.startVisitors();
-    await sleep(CALM_MS);
+const OPTIONS = { timeout: 600_000, skip: busyShopMissing() !== undefined };
 
-    const pages = () => shop.pages().filter(({ alert }) => alert === 'requests_failing');
-    const nextPage = async (name: string): Promise<string> => {
-      const [startMs, known] = [Date.now(), pages().length];
-      const { summary } = await until(`${name} raises an alert`, () => pages()[known], ALERT_MS);
-      await keep(name, { startMs, alertMs: Date.now(), summary, visits: await visitors.since(startMs) });
-      await load(`${name}-load`, startMs, Date.now());
-      return summary;
-    };
-    expect(pages()).toEqual([]);
+/** Opens the shop, and after a calm time causes the outage. Returns the summary of the alert. */
+async function alertFor(
+  { shop, keep, load }: Awaited<ReturnType<typeof recordedShop>>,
+  cause: () => unknown,
+): Promise<string> {
+  await shop.limitDisks(DISK);
+  const visitors = await shop.startVisitors();
+  await sleep(CALM_MS);
+  const page = () => shop.pages().find(({ alert }) => alert === 'requests_failing');
+  expect(page()).toBeUndefined();
+  const startMs = Date.now();
+  await cause();
+  const { summary } = await until('the alert arrives', page, ALERT_MS);
+  await keep('run', { startMs, alertMs: Date.now(), summary, visits: await visitors.since(startMs) });
+  await load('load', startMs, Date.now());
+  return summary;
+}
 
-    const migration = primary.sql(MIGRATION, 'shop', 600_000).catch(() => 'ended');
-    expect.soft(await nextPage('lock')).toMatch(/a second fail.* A lock held by migrate .*stats load .*--since 2/);
-    await primary.sql(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'migrate'`);
-    await migration;
-    const isFiring = async (): Promise<boolean> =>
-      /^kornak_alert_firing\{.*"requests_failing".*\} 1$/m.test(await shop.cluster.api(primary, '/metrics'));
-    await until('the metric shows the alert', isFiring);
-    await until('the alert is resolved', () => sleep(2_000).then(async () => !(await isFiring())), ALERT_MS);
+test('a lock raises an alert until it is released', OPTIONS, async () => {
+  const recorded = await recordedShop('history-shop-lock', SIZE);
+  const { shop } = recorded;
+  const primary = await shop.cluster.primary();
+  await primary.sql(`ALTER ROLE shop SET lock_timeout = '1s'`);
+  await shop.lab.sendToPools('RECONNECT');
+  await shop.settle();
+  await shop.warm([primary]);
+  const summary = await alertFor(recorded, () => void primary.sql(MIGRATION, 'shop', 600_000).catch(() => 'ended'));
+  expect(summary).toMatch(/a second fail.* A lock held by migrate .*stats load .*--since 2/);
 
-    await ctl('switchover --force --no-prepare');
-    expect(await nextPage('cold-cache')).toMatch(/requests wait.* The cache of \w+ was cold after the switchover/);
-  },
-);
+  const isFiring = async (): Promise<boolean> =>
+    /^kornak_alert_firing\{.*"requests_failing".*\} 1$/m.test(await shop.cluster.api(primary, '/metrics'));
+  await until('the metric shows the alert', isFiring);
+  await primary.sql(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'migrate'`);
+  await until('the alert is resolved', () => sleep(2_000).then(async () => !(await isFiring())), ALERT_MS);
+});
+
+test('a cold cache raises an alert on the new primary', OPTIONS, async () => {
+  const recorded = await recordedShop('history-shop-cold', SIZE);
+  const { shop, ctl } = recorded;
+  // The limited disk charges only for a block's first read, so a checksum pass would warm it too.
+  await ctl('edit-config --force --set kornak.cache.warm=false --set kornak.checksums.enabled=false');
+  const nodeOf = await shop.cluster.roles();
+  await shop.settle();
+  await shop.warm([nodeOf('leader')]);
+  await moveEtcdLeader(shop.cluster.nodes, nodeOf('leader'));
+  for (const role of ['replica', 'sync_standby']) await shop.reboot(nodeOf(role), DISK);
+  const summary = await alertFor(recorded, () => ctl('switchover --force --no-prepare'));
+  expect(summary).toMatch(/requests wait.* The cache of \w+ was cold after the switchover/);
+});
