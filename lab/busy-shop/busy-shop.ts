@@ -48,8 +48,8 @@ export class BusyShop {
   #stock: Traffic['stock'];
   #isFrozen = false;
 
-  /** The rows are frozen, and the disks have no limit yet. `checkout` is another build of Kornak. */
-  static async create(size = SHOP_SIZE, checkout?: string): Promise<BusyShop> {
+  /** The rows are frozen, and the disks have no limit yet. `checkout` is another build of Kornak, and `more` is added to the cluster file. */
+  static async create(size = SHOP_SIZE, checkout?: string, more = ''): Promise<BusyShop> {
     const disks = new Map<InstalledNode, LimitedDisk>();
     const beforeBoot = async ({ nodes, dir }: InstalledCluster): Promise<void> => {
       await runChecked(['install', '-d', '-o', 'postgres', '-g', 'postgres', join(dir, 'backups')]);
@@ -65,7 +65,7 @@ export class BusyShop {
     };
     let lab: DriverLab | undefined;
     try {
-      lab = await DriverLab.create({ checkout, beforeBoot, more: `${PAGER_CHANNEL}\n${ARCHIVE}` }, parameters);
+      lab = await DriverLab.create({ checkout, beforeBoot, more: `${PAGER_CHANNEL}\n${ARCHIVE}\n${more}` }, parameters);
       const shop = new BusyShop(lab, size, disks);
       await shop.#sql('CREATE EXTENSION pg_prewarm');
       await shop.#sql('CREATE EXTENSION IF NOT EXISTS pg_stat_statements', 'postgres');

@@ -9,11 +9,11 @@ import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 
 const COMMAND_MS = 600_000;
 
-export async function recordedShop(name: string, size?: ShopSize) {
+export async function recordedShop(name: string, size: ShopSize, more = '') {
   const results = join(PACKAGE_ROOT, 'build/results', name);
   await rm(results, { recursive: true, force: true });
   await mkdir(results, { recursive: true });
-  const shop = await BusyShop.create(size);
+  const shop = await BusyShop.create(size, undefined, more);
   onTestFinished(() => shop.remove(), COMMAND_MS);
   // These hooks run in reverse order.
   onTestFinished(() => saveRecords(shop, results), COMMAND_MS);

@@ -52,10 +52,8 @@ test('a lock raises an alert until it is released', OPTIONS, async () => {
 });
 
 test('a cold cache raises an alert on the new primary', OPTIONS, async () => {
-  const recorded = await recordedShop('history-shop-cold', SIZE);
+  const recorded = await recordedShop('history-shop-cold', SIZE, 'cache: { warm: false }');
   const { shop, ctl } = recorded;
-  // The limited disk charges only for a block's first read, so a checksum pass would warm it too.
-  await ctl('edit-config --force --set kornak.cache.warm=false --set kornak.checksums.enabled=false');
   const nodeOf = await shop.cluster.roles();
   await shop.settle();
   await shop.warm([nodeOf('leader')]);
