@@ -7,6 +7,8 @@ interface ErrorKind {
   readonly hint: string;
   /** Slowness causes it, so another finding is usually its cause. */
   readonly isEffect?: true;
+  /** Healthy applications, bulk loads and port scanners cause it too. */
+  readonly mayBeRoutine?: true;
 }
 
 /** The first match applies. The names are stored. */
@@ -27,7 +29,9 @@ const ERROR_KINDS = {
       /authentication failed|^no pg_hba\.conf entry|^pg_hba\.conf rejects|^(role|database) .* does not exist|not permitted to log in/,
     reason: 'a login was refused',
     hint: 'Look for a changed password, role or pg_hba.conf.',
+    mayBeRoutine: true,
   },
+  // Only Kornak 0.8 counted these.
   unavailable: {
     pattern: /^the database system is /,
     reason: 'PostgreSQL was starting, stopping or recovering',
@@ -42,6 +46,7 @@ const ERROR_KINDS = {
     pattern: /^could not serialize access/,
     reason: 'concurrent transactions could not be serialized',
     hint: 'They change the same rows at the isolation level REPEATABLE READ or SERIALIZABLE. Shorten them, and retry.',
+    mayBeRoutine: true,
   },
   recovery: {
     pattern: /due to conflict with recovery/,
@@ -49,11 +54,17 @@ const ERROR_KINDS = {
     hint: 'Check hot_standby_feedback and max_standby_streaming_delay, and look for a migration on the primary.',
   },
   timeout: {
-    pattern:
-      /^(canceling statement due to (statement|lock) timeout|terminating connection due to .*timeout|could not obtain lock)/,
-    reason: 'a timeout expired or a lock was not available',
+    pattern: /^(canceling statement due to (statement|lock) timeout|terminating connection due to .*timeout)/,
+    reason: 'a timeout expired',
     hint: 'Look for a statement that became slower, or for a lower timeout.',
     isEffect: true,
+  },
+  nowait: {
+    pattern: /^could not obtain lock/,
+    reason: 'a lock that they asked for with NOWAIT was not available',
+    hint: 'Look for a transaction that holds its locks longer than before.',
+    isEffect: true,
+    mayBeRoutine: true,
   },
   ended: {
     pattern: /^(canceling statement due to user request|terminating connection due to|connection to client lost)/,
@@ -81,6 +92,11 @@ const ERROR_KINDS = {
     reason: 'a disk was full, or temporary files reached temp_file_limit',
     hint: 'Run "kornakctl doctor" to see what uses the space.',
   },
+  file: {
+    pattern: /^invalid page in block|^could not (read|write) blocks? |Too many open files|Input\/output error/,
+    reason: 'a file was damaged, or could not be read or written',
+    hint: `Read the kernel's log, and run "kornakctl doctor".`,
+  },
   memory: {
     pattern: /^out of (shared )?memory|Cannot allocate memory/,
     reason: 'memory or the lock table ran out',
@@ -105,8 +121,9 @@ const ERROR_KINDS = {
     pattern: /violates .*constraint/,
     reason: 'a constraint was violated',
     hint: 'Look for a new constraint, for retries, or for a sequence that is behind its table.',
+    mayBeRoutine: true,
   },
-  other: { pattern: /(?:)/, reason: 'of errors of another kind', hint: '' },
+  other: { pattern: /(?:)/, reason: 'of errors of another kind', hint: '', mayBeRoutine: true },
 } as const satisfies Record<string, ErrorKind>;
 
 export function errorKindOf(message: string): string {

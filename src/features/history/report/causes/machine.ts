@@ -19,10 +19,12 @@ const CROWDED = { factor: 2, perCore: 2 };
 export const TICK_MS = 10;
 const DISK_FACTOR = 3;
 const CHECKPOINTS = { least: 2, everyMs: 300_000 };
+/** Kornak requests up to about this many on all members for a switchover, a restart or a backup. */
+const OWN_CHECKPOINTS = 12;
 const BLOCK_BYTES = 8_192;
 
 /** The member on which the most time was added. */
-function busiestMember({ loads }: Evidence, wait: string): NamedLoad | undefined {
+function busiestMember({ loads }: Pick<Evidence, 'loads'>, wait: string): NamedLoad | undefined {
   const pace = ({ waits, statement_ms: ms, sampled_ms: sampledMs }: NamedLoad['usage']): number =>
     ((waits[wait] ?? 0) + ms) / (sampledMs || Infinity);
   return top(loads, (load) => pace(load.usage) - pace(load.before), 1)[0];
@@ -105,9 +107,13 @@ export function machineCauses(evidence: Evidence): readonly Cause[] {
   ];
 }
 
-function checkpointFinding({ now, before }: Evidence): LoadFinding | undefined {
+function checkpointFinding({ now, before, marks }: Evidence): LoadFinding | undefined {
+  const own = OWN_CHECKPOINTS * marks.filter(({ kind }) => kind !== 'alert' && kind !== 'settings').length;
   const [count = 0, earlier = 0] = [now.counts.checkpoints, before?.counts.checkpoints];
-  if (before?.hasDetails !== true || count < Math.max(CHECKPOINTS.least, now.ms / CHECKPOINTS.everyMs, 3 * earlier))
+  if (
+    before?.hasDetails !== true ||
+    count - own < Math.max(CHECKPOINTS.least, now.ms / CHECKPOINTS.everyMs, 3 * earlier)
+  )
     return undefined;
   const walText = (counts: Counts): string => sizeText(Math.round(perSecond(counts.wal_bytes, now)));
   return {
@@ -120,7 +126,7 @@ function checkpointFinding({ now, before }: Evidence): LoadFinding | undefined {
 }
 
 function diskFinding(evidence: Evidence): LoadFinding | undefined {
-  const load = busiestMember(evidence, 'IO');
+  const load = busiestMember({ loads: evidence.loads.filter(({ usage }) => usage.waits['IO'] !== undefined) }, 'IO');
   const event = leadingEvent(evidence, /^IO:|^LWLock:WALWrite$/);
   // The query that writes temporary files is the cause of those waits.
   if (load === undefined || /^buffile/i.test(event)) return undefined;

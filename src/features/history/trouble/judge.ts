@@ -1,0 +1,62 @@
+// Decides when the applications' trouble begins and ends, and which slices to learn from.
+import { DAY_MS, MINUTE_MS } from '../tiers.ts';
+import { meanReading, type Reading } from './reading.ts';
+import { paceOf, symptomIn, TO_BEGIN, TO_LAST, WHILE_YOUNG } from './symptom.ts';
+import { learned, NOTHING_USUAL, type Usual } from './usual.ts';
+
+export interface Judgement {
+  readonly usual: Usual;
+  /** Set while the trouble lasts. Nothing is learned in that time. */
+  readonly sinceMs?: number | undefined;
+  /** What the clients have experienced. Undefined without trouble, and until there are enough slices. */
+  readonly symptom?: string | undefined;
+  /** The last slices, oldest first. */
+  readonly window: readonly Readonly<{ at: number; reading: Reading; wasCounted: boolean; isBad: boolean }>[];
+}
+
+/** With fewer slices, the usual level is not known yet. */
+const YOUNG_SLICES = 3;
+/** A minute touches seven slices. Trouble begins with `bad` of them, and ends with `calm` good ones in a row. */
+const WINDOW = { slices: 7, bad: 5, calm: 4, spanMaxMs: 3 * MINUTE_MS };
+
+export function isDecided({ window }: Judgement): boolean {
+  return window.length === WINDOW.slices;
+}
+
+/** Adds the slice that started `at`. */
+export function judged(before: Judgement, at: number, recorded: Reading): Judgement {
+  const reading = withLastCalls(recorded, before);
+  const { usual, sinceMs } = before;
+  const limits = sinceMs === undefined ? (usual.slices < YOUNG_SLICES ? WHILE_YOUNG : TO_BEGIN) : TO_LAST;
+  const window = [
+    ...before.window.filter((it) => Math.abs(at - it.at) < WINDOW.spanMaxMs),
+    { at, reading, wasCounted: recorded.hasCalls, isBad: symptomIn(reading, usual, limits) !== undefined },
+  ].slice(-WINDOW.slices);
+  const minute = meanReading(window.map((it) => it.reading));
+  const now = { ...before, window };
+  if (sinceMs === undefined) return withoutTrouble(now, symptomIn(minute, usual, limits));
+  if (!isDecided(now)) return now;
+  // An application that has got its work done like this for a day has changed its habits.
+  if (at - sinceMs > DAY_MS && paceOf(minute, usual) > limits.pace)
+    return { usual: window.reduce((all, it) => learned(all, it.reading), NOTHING_USUAL), window: [] };
+  const lastBad = window.slice(-WINDOW.calm).findLast(({ isBad }) => isBad);
+  if (lastBad === undefined) return { usual, window };
+  return { ...now, symptom: symptomIn(minute, usual, limits) ?? symptomIn(lastBad.reading, usual, limits) };
+}
+
+/** A large pg_stat_statements is read only in some slices. */
+function withLastCalls(reading: Reading, { window }: Judgement): Reading {
+  const last = window.findLast(({ wasCounted }) => wasCounted)?.reading;
+  if (reading.hasCalls || last === undefined) return reading;
+  return { ...last, figures: { ...reading.figures, calls: last.figures.calls } };
+}
+
+function withoutTrouble(now: Judgement, symptom: string | undefined): Judgement {
+  const { usual, window } = now;
+  const bad = window.filter(({ isBad }) => isBad);
+  const hasLasted = isDecided(now) && bad.length >= WINDOW.bad && bad[0] === window[0] && bad.at(-1) === window.at(-1);
+  if (hasLasted && symptom !== undefined) return { ...now, sinceMs: bad[0]?.at, symptom };
+  // The slices beside a bad one may have a part of the trouble.
+  const calm = window.slice(-3).some(({ isBad }) => isBad) ? undefined : window.at(-2);
+  return calm === undefined ? now : { usual: learned(usual, calm.reading), window };
+}
