@@ -69,6 +69,10 @@ export const CAUTIONS: Readonly<Record<string, Caution>> = {
     loss: 'The times that only the deleted backups and their WAL cover can no longer be restored.',
     wayBack: 'None, unless a second repository covers those times. First check the list with --dry-run.',
   },
+  'backup release': {
+    loss: 'The next expiry deletes the released backups that are beyond the ordinary retention.',
+    wayBack: 'Until then, "backup keep" keeps them again. First check the list with --dry-run.',
+  },
   'backup take-over': {
     loss: `This cluster's retention starts to delete the source's backups and WAL.`,
     wayBack: 'None. To keep them, give this cluster its own kornak.backup.stanza instead.',

@@ -99,6 +99,8 @@ export const EXAMPLES: Readonly<Record<string, string | readonly string[]>> = {
   'backup expire': '--dry-run',
   'backup drill': '-m pg3',
   'backup take-over': '',
+  'backup keep': '--name before-migration --until 2035-12-31',
+  'backup release': '--name before-migration',
   restore: ['--to-time "10 minutes ago" --inspect', '--to-time "yesterday 17:30" --dry-run', '--undo'],
   import: ['--from postgres://app@old.example.com/shop --follow', '--finish', '--cleanup'],
   'dump create': '--database orders',

@@ -10,6 +10,8 @@ export const MANUAL_PAGES: Readonly<Record<string, string>> = {
   operations: 'docs/operate/operations.md',
   backup: 'docs/backup/backups.md',
   'backup expire': 'docs/backup/backups.md#schedules-and-retention',
+  'backup keep': 'docs/operate/long-term-backups.md#keep-a-snapshot-by-name',
+  'backup release': 'docs/operate/long-term-backups.md#release-kept-backups',
   'backup drill': 'docs/backup/backups.md#drills',
   'backup take-over': 'docs/backup/backups.md#standby-clusters',
   restore: 'docs/backup/restore.md',

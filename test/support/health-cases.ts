@@ -515,6 +515,8 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   backup_too_old: { backup: { last_backup: backupAt(-2) } },
   feature_host_failing: { a: publishes({ featureHostFailure: 'signal SIGKILL' }) },
   backup_stalled: { backup: problems(BACKUP_ERRORS.stalled) },
+  kept_backup_lost: { backup: problems(BACKUP_ERRORS.keptLost) },
+  kept_backup_at_risk: { backup: problems(BACKUP_ERRORS.marksUnreadable) },
   expiry_failing: { backup: problems(BACKUP_ERRORS.retentionOverdue) },
   drill_failed: { backup: { last_drill: FAILED } },
   verify_failed: { backup: { last_verify: FAILED } },

@@ -53,7 +53,7 @@ const PLACEMENTS: Readonly<Record<string, Placement>> = {
   ...all('local', 'alerts', 'runbook'),
   ...all('reads', 'monitoring', 'generate'),
   ...all('reads', 'backup', 'list status'),
-  ...all('changes', 'backup', 'create verify expire drill take-over'),
+  ...all('changes', 'backup', 'create verify expire drill take-over keep release'),
   ...all('reads', 'dump', 'list'),
   ...all('changes', 'dump', 'create restore'),
   ...all('reads', 'haproxy', 'generate'),

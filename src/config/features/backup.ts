@@ -63,6 +63,15 @@ const SCHEDULE = plainSection({
 export const TIMEOUT_MS_MAX = 20 * 86_400_000;
 export const DEFAULT_FULL_BACKUPS = 2;
 
+const periods = (key: string, unit: string, max: number) =>
+  integer({
+    key,
+    default: 0,
+    min: 0,
+    max,
+    description: `Also keep the first full backup of each ${unit}, for this many ${unit}s after that ${unit}.`,
+  });
+
 const RETENTION = plainSection({
   full: integer({
     key: 'full',
@@ -82,6 +91,9 @@ const RETENTION = plainSection({
     max: 9_999,
     description: 'Number of differential backups to keep. By default, they expire with their full backup.',
   }),
+  weekly: periods('weekly', 'week', 520),
+  monthly: periods('monthly', 'month', 360),
+  yearly: periods('yearly', 'year', 100),
   daysAfterRestore: integer({
     key: 'days_after_restore',
     default: 7,

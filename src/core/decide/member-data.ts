@@ -25,6 +25,7 @@ import { ASYNC_CANDIDATE_CAPABILITY, PREPARATION_CAPABILITY } from '../operation
 import { SUCCESSOR_CHECK_CAPABILITY } from '../model/successor-check.ts';
 import { checkReport } from './server/successor-check.ts';
 import { crashEndOf, slotReportOf } from './slots/note-slots.ts';
+import { KEEPS_BACKUPS_CAPABILITY } from '../settings/kept-backups.ts';
 
 /** The protocol version and features that this member announces to the others. */
 const CAPABILITIES = {
@@ -46,6 +47,7 @@ const CAPABILITIES = {
     ASYNC_CANDIDATE_CAPABILITY,
     SUCCESSOR_CHECK_CAPABILITY,
     PREPARATION_CAPABILITY,
+    KEEPS_BACKUPS_CAPABILITY,
   ],
 } as const;
 

@@ -5,6 +5,7 @@ const OPERATION_KINDS = [
   'backup',
   'verify',
   'expire',
+  'keep',
   'drill',
   'clone',
   'restore',
@@ -31,13 +32,13 @@ const OPERATION_KINDS = [
   'edit-config',
 ] as const;
 
-/** drill: of a backup. undo: of a restore. remote restore: another cluster is reading this cluster's repository. */
+/** drill: of a backup. keep: a change of the backups' marks. undo: of a restore. remote restore: another cluster is reading this cluster's repository. */
 export type OperationKind = (typeof OPERATION_KINDS)[number];
 
 type Kinds = readonly OperationKind[];
 
 const RESTORES: Kinds = ['restore', 'undo'];
-const REPOSITORY_JOBS: Kinds = ['backup', 'verify', 'expire', 'drill'];
+const REPOSITORY_JOBS: Kinds = ['backup', 'verify', 'expire', 'keep', 'drill'];
 const CLUSTER_CHANGES: Kinds = [...RESTORES, 'rolling restart', 'rotation', 'setup', 'upgrade', 'cluster switchover'];
 
 /** No kind on the left runs together with a kind on the right, whichever starts first. */

@@ -4,6 +4,7 @@ import type { ClusterView } from '../model/cluster.ts';
 import { isMigrating } from '../model/migration.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
 import { refusalDuringSwitch } from '../model/cluster-switch.ts';
+import { keepingRefusals } from './kept-backups.ts';
 
 /** Finds errors in the settings that the core does not read. */
 export type RefuseConfig = (document: unknown) => readonly string[];
@@ -16,9 +17,9 @@ function refusalsOf(document: unknown): readonly string[] {
     .map(settingProblemToText);
 }
 
-/** The changes that an unfinished operation forbids. */
+/** The changes that an unfinished operation or update forbids. */
 export function operationRefusals(view: ClusterView, after: unknown): readonly string[] {
-  return [...resumeRefusals(view, after), ...roleRefusals(view, after)];
+  return [...resumeRefusals(view, after), ...roleRefusals(view, after), ...keepingRefusals(view, after)];
 }
 
 function roleRefusals(view: ClusterView, after: unknown): readonly string[] {

@@ -279,6 +279,38 @@ export const BACKUP_ERRORS = {
     hint: 'check the repository and the disks, and look for a known fault of pgBackRest in "kornakctl doctor"; then run "kornakctl backup create"',
   }),
 
+  // Kept backups.
+  olderAgent: defineError({
+    code: 'KN0153',
+    message: 'the version of Kornak for {members} is older than 0.9, and would delete kept backups',
+    hint: 'use 0.9 or later on every member, as with "kornakctl setup update"; to go back, first remove the weekly, monthly and yearly retention, and release the kept backups',
+  }),
+  nameInUse: defineError({
+    code: 'KN0154',
+    message: 'backup {label} already has the name "{name}"',
+    hint: 'choose another name; to change its date, run "kornakctl backup keep" with --label {label}',
+  }),
+  isKept: defineError({
+    code: 'KN0155',
+    message: 'cannot expire {label}: it is kept as {reasons}',
+    hint: 'find the kept backup in "kornakctl backup list", and first run "kornakctl backup release --label LABEL"',
+  }),
+  marksUnreadable: defineError({
+    code: 'KN0156',
+    message: 'the marks that keep backup {label} are lost or unreadable, so no backup expires',
+    hint: 'if a newer version of Kornak wrote them, update this one; otherwise run "kornakctl backup keep --label {label} --name NAME", or "kornakctl backup release --label {label}"',
+  }),
+  keptLost: defineError({
+    code: 'KN0157',
+    message: 'a kept backup cannot be restored: {detail}',
+    hint: 'recover its files from a snapshot of the storage or from earlier versions in the bucket; to accept the loss, run "kornakctl backup release --label LABEL"',
+  }),
+  keptUntested: defineError({
+    code: 'KN0158',
+    message: 'the drill of kept backup {label} failed: {detail}',
+    hint: 'remove the cause, and run "kornakctl backup drill --label {label}"',
+  }),
+
   // Scratch copies and drills.
   noSpace: defineError({
     code: 'KN0160',

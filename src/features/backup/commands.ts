@@ -16,6 +16,32 @@ function repoOption(fallback: string): Option {
   ]);
 }
 
+function untilOption(): Option {
+  return new Option(
+    '--until <time>',
+    'keep it until a date, or for a time such as "90 days"; the default is until it is released',
+  );
+}
+
+function keepingCommands(backup: Command): readonly Command[] {
+  return [
+    backup
+      .command('keep [cluster]')
+      .description('Keep a backup under a name, whatever the retention')
+      .requiredOption('--name <name>', 'name by which to restore and release it')
+      .option('--label <label>', 'backup to keep; the default is the newest sound one')
+      .addOption(untilOption()),
+    backup
+      .command('release [cluster]')
+      .description('Let kept backups expire')
+      .option('--name <name>', 'remove this name from its backup')
+      .option('--label <label>', 'stop keeping this backup, also for its week, month or year')
+      .option('--surplus', 'apply a lowered weekly, monthly or yearly retention to the existing backups')
+      .option('--dry-run', 'only show what would be released and deleted')
+      .option('--force', 'do not ask for confirmation'),
+  ];
+}
+
 function operation(program: Command, parts: ProgramParts, command: Command): void {
   command
     .addOption(repoOption('the first'))
@@ -36,6 +62,8 @@ const backupCommand: CommandDefinition = (program, parts) => {
   const create = subcommand('create', 'Take a backup')
     .addOption(new Option('--type <type>', 'type of backup').choices(['full', 'diff', 'incr']).default('full'))
     .option('--member <name>', 'member to back up; the default is a healthy replica, or else the primary')
+    .option('--keep <name>', 'keep it under this name, whatever the retention')
+    .addOption(untilOption())
     .option('--dry-run', 'only show which backups would expire after it')
     .option('--start-over', 'create the stanza again if the repository has lost it; check first that it is mounted');
   addTableFormats(
@@ -79,7 +107,7 @@ const backupCommand: CommandDefinition = (program, parts) => {
         (await import('./cli/operations.ts')).takeOver({ ...flags, cluster }, session),
       ),
     );
-  for (const command of [create, verify, expire, drill]) operation(program, parts, command);
+  for (const command of [create, verify, expire, drill, ...keepingCommands(backup)]) operation(program, parts, command);
 };
 
 export const BACKUP_COMMANDS: readonly CommandDefinition[] = [backupCommand];

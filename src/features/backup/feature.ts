@@ -28,6 +28,7 @@ import { putRecord } from './records.ts';
 import { emptyStatus, metricsOf, statusOf } from './report.ts';
 import { startServices } from './service.ts';
 import { BACKUP_TYPE } from '../repository/status.ts';
+import { keepBackup, releaseBackups, surplusNotes } from './operations/keep.ts';
 
 interface State {
   readonly name: string;
@@ -42,6 +43,14 @@ const TEXT = z.string().regex(/^[^\0]+$/, 'must be text');
 const LABEL = z
   .string()
   .regex(/^\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?$/, 'must be the label of a backup, such as 20240116-010000F');
+const NAME = z
+  .string()
+  .regex(
+    /^[\p{L}\p{N}][\p{L}\p{N}_.:-]{0,62}$/u,
+    'must have 1 to 63 letters, digits and the signs _ . : - and begin with a letter or digit',
+  )
+  .refine((name) => !LABEL.safeParse(name).success, 'must not look like the label of a backup');
+const UNTIL = z.iso.datetime('must be ISO 8601 in UTC').nullable().default(null);
 const SEGMENT = z.string().regex(/^[0-9A-F]{24}$/, 'must be the name of a WAL segment');
 const REPO = z.enum(REPOSITORY_NAMES).optional();
 const LINK = z.object({
@@ -93,8 +102,10 @@ const OPERATOR_ROUTES = [
       const { setup, watcher } = serviceOf(state, repo);
       const { location: repository } = await setup.repository();
       const inspection = await within(watcher.inspect(), setup.deadline(LIST_MS));
-      if (inspection !== undefined) return ok(inspection.listing);
-      throw new KornakError(BACKUP_ERRORS.repositorySlow({ repository, detail: 'it is still being read' }));
+      if (inspection === undefined)
+        throw new KornakError(BACKUP_ERRORS.repositorySlow({ repository, detail: 'it is still being read' }));
+      const notes = surplusNotes({ setup, watcher }, inspection);
+      return ok({ ...inspection.listing, ...(notes.length > 0 && { notes }) });
     },
   }),
   route({
@@ -105,12 +116,13 @@ const OPERATOR_ROUTES = [
   }),
   route({
     ...BACKUP_API.create,
-    doc: 'Start a backup. Optional fields: `repo`, `type` (full, diff or incr), `member` and `start_over`.',
+    doc: 'Start a backup. Optional fields: `repo`, `type` (full, diff or incr), `member`, `start_over`, and `keep` with a `name` and an optional `until`.',
     body: z.strictObject({
       repo: REPO,
       type: BACKUP_TYPE.default('full'),
       member: TEXT.optional(),
       start_over: z.boolean().optional(),
+      keep: z.strictObject({ name: NAME, until: UNTIL }).optional(),
     }),
     handle: ({ body: { repo, ...body }, caller }, state) =>
       start(serviceOf(state, repo), 'backup', caller, (operation) =>
@@ -129,6 +141,33 @@ const OPERATOR_ROUTES = [
     body: z.strictObject({ repo: REPO, label: LABEL.optional(), dry_run: z.boolean().default(false) }),
     handle: ({ body: { repo, label, dry_run: isDryRun }, caller }, state) =>
       start(serviceOf(state, repo), 'expire', caller, (operation) => expireOnRequest(operation, { label, isDryRun })),
+  }),
+  route({
+    ...BACKUP_API.keep,
+    doc: 'Start keeping a backup under a `name`. Optional fields: `repo`, `label` and `until`.',
+    body: z.strictObject({ repo: REPO, label: LABEL.optional(), name: NAME, until: UNTIL }),
+    handle: ({ body: { repo, ...body }, caller }, state) =>
+      start(serviceOf(state, repo), 'keep', caller, (operation) => keepBackup(operation, body)),
+  }),
+  route({
+    ...BACKUP_API.release,
+    doc: 'Start releasing a `name`, all marks of a `label`, or the `surplus` over the retention. Optional fields: `repo` and `dry_run`.',
+    body: z
+      .strictObject({
+        repo: REPO,
+        name: NAME.optional(),
+        label: LABEL.optional(),
+        surplus: z.boolean().optional(),
+        dry_run: z.boolean().default(false),
+      })
+      .refine(
+        ({ name, label, surplus }) => [name, label, surplus].filter(Boolean).length === 1,
+        'give exactly one of --name, --label and --surplus',
+      ),
+    handle: ({ body: { repo, name, label, dry_run: isDryRun }, caller }, state) =>
+      start(serviceOf(state, repo), 'keep', caller, (operation) =>
+        releaseBackups(operation, { name, label, isDryRun }),
+      ),
   }),
   route({
     ...BACKUP_API.drill,
@@ -181,7 +220,14 @@ const REPLICA_ROUTES = [
   route({
     ...BACKUP_API.replicaDrill,
     doc: 'For the primary: start a drill on this replica.',
-    body: z.object({ repo: REPO, task: TEXT, label: LABEL, timeline: z.int(), last_segment: SEGMENT }),
+    body: z.object({
+      repo: REPO,
+      task: TEXT,
+      label: LABEL,
+      timeline: z.int(),
+      last_segment: SEGMENT,
+      to_end: z.boolean().optional(),
+    }),
     handle: ({ body: { repo, task, ...plan } }, state) =>
       startPart(serviceOf(state, repo), 'drill', task, (operation) => runDrill(operation, plan)),
   }),

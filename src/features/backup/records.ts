@@ -2,6 +2,7 @@
 import type { Problem } from '../../errors/problem.ts';
 import type { FeatureKeys } from '../feature.ts';
 import type { RunRecord, Suspension } from '../repository/status.ts';
+import type { Roster } from './keeping/roster.ts';
 
 interface Records {
   /** What has happened to the repository. Only the primary writes it. */
@@ -18,6 +19,11 @@ interface Records {
     /** Why the retention could not be applied. */
     readonly expiry_problem?: Problem | undefined;
     readonly suspension?: Suspension | undefined;
+    readonly kept?: Roster;
+    /** By label, when a kept backup last had a drill, and when it last passed a drill or a verification. */
+    readonly kept_tried?: Readonly<Record<string, string>>;
+    readonly kept_verified?: Readonly<Record<string, string>>;
+    readonly last_kept_drill?: RunRecord;
     readonly last_attempt?: RunRecord;
     readonly last_verify?: RunRecord;
     readonly last_drill?: RunRecord;
@@ -80,9 +86,31 @@ export function stateOf(keys: FeatureKeys, repository: string): RepositoryState 
   return state?.repository === repository ? state : { repository };
 }
 
-export function changeState(keys: FeatureKeys, repository: string, change: Partial<RepositoryState>): Promise<void> {
-  return keys.update('state', (stored) => ({
-    ...(stored?.['repository'] === repository ? stored : { version: RECORD_VERSION, repository }),
-    ...change,
-  }));
+/** `change` may be a function of the stored state, which can be newer than the one that this member has seen. */
+export function changeState(
+  keys: FeatureKeys,
+  repository: string,
+  change: Partial<RepositoryState> | ((state: RepositoryState) => Partial<RepositoryState>),
+): Promise<void> {
+  return keys.update('state', (stored) => {
+    const state = { ...(stored?.['repository'] === repository ? stored : { version: RECORD_VERSION }), repository };
+    return { ...state, ...(typeof change === 'function' ? change(state) : change) };
+  });
+}
+
+/** Sets the time of `labels` to now, and drops the backups that are no longer kept. */
+export function stamped(
+  state: RepositoryState,
+  field: 'kept_tried' | 'kept_verified',
+  labels: readonly string[],
+): Partial<RepositoryState> {
+  const times = state.kept?.flatMap(({ label }) => {
+    const at = labels.includes(label) ? new Date().toISOString() : state[field]?.[label];
+    return at === undefined ? [] : [[label, at] as const];
+  });
+  return times === undefined ? {} : { [field]: Object.fromEntries(times) };
+}
+
+export function damagedIn({ damaged = [], unrestorable = [] }: Partial<RepositoryState>): readonly string[] {
+  return [...damaged, ...unrestorable];
 }

@@ -18,6 +18,10 @@ import { recordAt } from './records.ts';
 import { aboutSecond, withSecondHint } from '../repository/second-texts.ts';
 import type { BackupStatus, MemberReadiness } from '../repository/status.ts';
 import { timelineOf } from '../repository/archive-index.ts';
+import { isGood } from './operations/choices.ts';
+import { lossProblem, marksProblem } from './keeping/roster.ts';
+import { allBackupsOf } from '../repository/pgbackrest/info.ts';
+import { olderAgentProblem } from '../../core/settings/kept-backups.ts';
 
 export function emptyStatus(member: string): BackupStatus {
   const runs = { last_attempt: null, last_verify: null, last_drill: null, last_successful_drill: null };
@@ -67,12 +71,24 @@ function foreignTimelineProblem({ watcher: { inspection, progress, facts } }: Se
   return later.length === 0 ? undefined : BACKUP_ERRORS.foreignTimeline({ timelines: later.join(', '), own });
 }
 
+function keptProblems({ setup, watcher: { inspection } }: Service): readonly (Problem | undefined)[] {
+  if (inspection === undefined) return [];
+  const { kept = [], last_kept_drill: { label = '', problem } = {} } = setup.state;
+  const isStillKept = kept.some((entry) => entry.label === label);
+  return [
+    lossProblem(inspection.kept, inspection.listing, Date.now()),
+    marksProblem(inspection.kept, allBackupsOf(inspection.catalog), Date.now()),
+    kept.length > 0 ? olderAgentProblem(setup.context.cluster().view) : undefined,
+    isStillKept ? problem && BACKUP_ERRORS.keptUntested({ label, detail: problem.message }) : undefined,
+  ];
+}
+
 function problemsOf(service: Service, members: readonly MemberReadiness[]): readonly Problem[] {
   const { setup, watcher } = service;
   const { last_attempt: attempt, last_verify: verify, last_drill: drill } = setup.state;
   const { backups = [], gaps = [] } = watcher.inspection?.coverage ?? {};
   const uncovered = gaps.filter((gap) => !gap.is_covered);
-  const isWithoutBackup = watcher.inspection !== undefined && !backups.some(({ state }) => state === 'ok');
+  const isWithoutBackup = watcher.inspection !== undefined && !backups.some(isGood);
   return [
     watcher.problem,
     watcher.archiveProblem,
@@ -82,6 +98,7 @@ function problemsOf(service: Service, members: readonly MemberReadiness[]): read
     ...Object.entries({ backup: attempt, verification: verify, drill }).map(
       ([kind, run]) => run?.problem && { ...run.problem, message: `the last ${kind} failed: ${run.problem.message}` },
     ),
+    ...keptProblems(service),
     watcher.scanProblem,
     foreignTimelineProblem(service),
     retentionProblem(service, Date.now()),
@@ -124,7 +141,7 @@ function repositoryStatus(service: Service): BackupStatus {
     problems: problemsOf(service, members),
     members,
     listing,
-    last_backup: listing?.backups.findLast((backup) => backup.state === 'ok') ?? null,
+    last_backup: listing?.backups.findLast(isGood) ?? null,
     last_attempt,
     last_verify,
     last_drill,

@@ -41,7 +41,7 @@ const FORGET_MS = 90 * 86_400_000;
 /** These operations can last for weeks. */
 const LASTING_KINDS = new Set(['import', 'migration', 'remote restore']);
 /** On a large database, these can fill every day. A late pass runs beside them. */
-const ROUTINE_KINDS = new Set(['backup', 'verify', 'expire', 'drill', 'dump']);
+const ROUTINE_KINDS = new Set(['backup', 'verify', 'expire', 'keep', 'drill', 'dump']);
 
 export class Verifier {
   readonly #context: FeatureContext<'checksums'>;

@@ -176,6 +176,20 @@ export interface Backups {
     readonly databaseBytes: number;
     readonly storedBytes: number;
   })[];
+  /** Those that a mark keeps, of any major version. `backups` lacks the ones that are beyond the ordinary retention. */
+  readonly kept?: readonly {
+    readonly label: string;
+    readonly finishedAt: number;
+    readonly state: string;
+    readonly reasons: string;
+    /** Undefined until it is released. */
+    readonly until: number | undefined;
+    readonly verifiedAt: number | undefined;
+    readonly storedBytes: number;
+    readonly isEndOnly: boolean;
+    /** Set if it is from before a major upgrade. */
+    readonly version: number | undefined;
+  }[];
   readonly drills: readonly {
     readonly at: number;
     readonly isPassed: boolean;

@@ -6,6 +6,7 @@ import { segmentName } from '../../postgres/wal/wal-segments.ts';
 import { type ArchiveIndex, DIRECTORY_BYTES, directoryOf, isMissing, storedMsOf, timelineOf } from './archive-index.ts';
 import type { Backup, StanzaInfo } from './pgbackrest/info.ts';
 import type { ArchiveGap, BackupEntry, RestorableRange } from './status.ts';
+import { isEndOnly } from './marks.ts';
 
 export interface Contents extends StanzaInfo {
   /** Labels of backups that `info` lists, although their directory is gone. */
@@ -188,8 +189,8 @@ export function coverageOf(catalog: Catalog, options: CoverageOptions = {}): Cov
   const backups = backupEntries(catalog, damaged, (backup) =>
     runsOf(archived, ...ownWalOf(backup, path.segmentBytes), damaged).some(({ isPresent }) => !isPresent),
   );
-  const usable = catalog.backups.filter((_, index) => backups[index]?.state === 'ok');
-  const onPath = catalog.backups.filter((backup) => path.includes(backup));
+  const usable = catalog.backups.filter((backup, index) => backups[index]?.state === 'ok' && !isEndOnly(backup));
+  const onPath = catalog.backups.filter((backup) => path.includes(backup) && !isEndOnly(backup));
   const last = Math.max(
     lastNumber(archived, path),
     path.numberAt(archivedLsn ?? 0n) - 1,
@@ -258,7 +259,8 @@ function rangeOf(run: Run, usable: readonly Backup[], catalog: Catalog, path: Wa
 /** Without the history file of a timeline, recovery cannot reach it from an older one. */
 function historyGap({ timeline, archived, backups }: Catalog, usable: readonly Backup[]): readonly ArchiveGap[] {
   const name = historyFileName(timeline);
-  if (!isMissing(archived, name) || backups.every((backup) => backup.timeline >= timeline)) return [];
+  if (!isMissing(archived, name) || backups.every((backup) => backup.timeline >= timeline || isEndOnly(backup)))
+    return [];
   return [{ first: name, last: name, files: 1, is_covered: usable.some((backup) => backup.timeline === timeline) }];
 }
 
@@ -273,6 +275,7 @@ export function entryOf(backup: Backup): Omit<BackupEntry, 'state'> {
     stop_lsn: lsnToText(backup.stopLsn),
     database_bytes: backup.databaseBytes,
     repository_bytes: backup.repositoryBytes,
+    ...(isEndOnly(backup) && { end_only: true }),
   };
 }
 

@@ -5,7 +5,7 @@ import type { BackupStatus } from './status.ts';
 /** Makes the commands in a hint apply to the second repository. */
 export function forSecond(hint: string): string {
   return hint
-    .replaceAll(/kornakctl backup (create|verify|expire|drill)(?! --repo)/g, '$& --repo second')
+    .replaceAll(/kornakctl backup (create|verify|expire|drill|keep|release)(?! --repo)/g, '$& --repo second')
     .replace('backup.retention', 'backup.second.retention');
 }
 

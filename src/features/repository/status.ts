@@ -5,6 +5,17 @@ import { endpointsOf, PROBLEM, type Shape } from '../../client/endpoint.ts';
 export const BACKUP_TYPE = z.enum(['full', 'diff', 'incr']);
 export type BackupType = Shape<typeof BACKUP_TYPE>;
 
+const KEEP_REASON = z
+  .object({
+    kind: z.enum(['name', 'weekly', 'monthly', 'yearly', 'dependency']),
+    /** The operator's name for it, its period, or the label of the kept backup that depends on it. */
+    name: z.string(),
+    /** Null until it is released. */
+    until: z.string().nullable(),
+  })
+  .meta({ id: 'KeepReason' });
+export type KeepReason = Shape<typeof KEEP_REASON>;
+
 const BACKUP_ENTRY = z
   .object({
     label: z.string(),
@@ -17,6 +28,12 @@ const BACKUP_ENTRY = z
     database_bytes: z.number(),
     /** What this backup added to the repository. */
     repository_bytes: z.number(),
+    /** Why it is kept, apart from the ordinary retention. */
+    kept: z.array(KEEP_REASON).optional(),
+    /** It is beyond the ordinary retention, and restores only the moment at which it ended. */
+    end_only: z.boolean().optional(),
+    /** When a kept backup last passed a drill or a verification. */
+    verified_at: z.string().optional(),
     /**
      * - ok: its WAL is in the archive, and no damage is known.
      * - missing_wal: the archive lacks WAL that it needs to become consistent.
@@ -60,13 +77,20 @@ export const BACKUP_LISTING = z
     /** Oldest first. */
     backups: z.array(BACKUP_ENTRY),
     /** Those from before a `stanza-upgrade`, if any. Only the plan of a restore checks their WAL. */
-    before_upgrade: z.array(BACKUP_ENTRY.omit({ state: true }).extend({ postgresql_version: z.number() })).optional(),
+    before_upgrade: z
+      .array(
+        BACKUP_ENTRY.omit({ state: true }).extend({
+          postgresql_version: z.number(),
+          is_damaged: z.boolean().optional(),
+        }),
+      )
+      .optional(),
     /** Oldest first. Each gap ends a range. */
     restorable: z.array(RESTORABLE_RANGE),
     gaps: z.array(ARCHIVE_GAP),
     /** WAL segments that have not been checked for gaps yet, if any. The states and ranges assume that they exist. */
     unchecked_segments: z.number().optional(),
-    /** Why the repository may have more than is listed. */
+    /** Why the repository may have more than is listed, or than the settings ask for. */
     notes: z.array(z.string()).optional(),
   })
   .meta({ id: 'BackupListing' });
@@ -158,8 +182,34 @@ export type BackupStatus = Shape<typeof BACKUP_STATUS>;
 /** The backup feature serves it. A restore asks it for the known gaps in the archive. */
 export const STATUS_ENDPOINT = endpointsOf('backup').endpoint('GET', '/status', BACKUP_STATUS);
 
+export const KEEP_RESULT = z.object({
+  label: z.string(),
+  name: z.string(),
+  until: z.string().nullable(),
+  is_sound: z.boolean(),
+});
+export type KeepResult = Shape<typeof KEEP_RESULT>;
+
+export const RELEASE_RESULT = z.object({
+  /** The backups whose marks were removed or shortened. */
+  released: z.array(
+    z.object({
+      label: z.string(),
+      was_kept_as: z.string(),
+      still_kept: z.object({ as: z.string(), until: z.string().nullable() }).optional(),
+    }),
+  ),
+  /** Kept backups that have vanished, and are no longer reported. */
+  gone: z.array(z.string()),
+  /** What the retention would delete afterwards. */
+  expires: z.array(z.string()),
+  dry_run: z.boolean(),
+});
+export type ReleaseResult = Shape<typeof RELEASE_RESULT>;
+
 export const BACKUP_RESULT = RUN_RECORD.extend({
   backup: BACKUP_ENTRY,
+  kept: KEEP_RESULT.optional(),
   expired: z.array(z.string()),
   /** Deviations from the request. */
   notes: z.array(z.string()),
@@ -198,6 +248,8 @@ export const DRILL_FACTS = z.object({
   last_commit_at: z.string().nullable(),
   amcheck: z.enum(['passed', 'skipped']),
   queries: z.number(),
+  /** Set for a kept backup that was only extracted and checked against its checksums: why PostgreSQL could not be started on it. */
+  not_started: z.string().optional(),
 });
 export type DrillFacts = Shape<typeof DRILL_FACTS>;
 

@@ -12,7 +12,10 @@ const restoreCommand: CommandDefinition = (program, parts) => {
     .option('--latest', 'replay all WAL')
     .option('--exclusive', 'stop just before the target instead of just after it')
     .option('--timeline <number>', 'timeline to follow; the default is the current one')
-    .option('--backup <label>', 'backup to start from; the default is the newest one before the target')
+    .option(
+      '--backup <label>',
+      'label or name of the backup to start from, instead of the newest before the target; without a target, stop at its end',
+    )
     .option('--repo <name>', 'use only the first or the second repository; the default is whichever has the target')
     .option('--repo-time <time>', 'read a bucket with versioning as it was at this time, before backups were deleted')
     .option('--from-cluster <name>', "restore another cluster's backup into this cluster")

@@ -8,8 +8,8 @@ import { WrongUsage } from '../../system/refusal.ts';
 import { invalidOf } from '../route.ts';
 
 export interface Target {
-  readonly kind: 'time' | 'lsn' | 'name' | 'xid' | 'latest';
-  /** A time is ISO 8601 in UTC. Empty for `latest`. */
+  readonly kind: 'time' | 'lsn' | 'name' | 'xid' | 'latest' | 'backup';
+  /** A time is ISO 8601 in UTC. Empty for `latest`. For `backup`, the label or name of the backup at whose end to stop. */
   readonly value: string;
 }
 
@@ -19,7 +19,7 @@ export interface RestoreRequest {
   readonly exclusive?: boolean | undefined;
   /** Defaults to the cluster's current timeline, or the newest one in the archive. */
   readonly timeline?: number | undefined;
-  /** The label of the backup. Defaults to the newest one before the target. */
+  /** The label or name of the backup. Defaults to the newest one before the target. */
   readonly backup?: string | undefined;
   /** Restore only from this one of two repositories. */
   readonly repo?: RepositoryName | undefined;
@@ -46,12 +46,13 @@ const TARGET_CHECKS: Readonly<Record<Target['kind'], readonly [isValid: (value: 
   name: [(value) => /^\P{Cc}+$/u.test(value) && Buffer.byteLength(value) < 64, 'the name must have 1 to 63 bytes'],
   xid: [(value) => /^[1-9]\d{0,18}$/.test(value), 'the transaction ID must be a positive number'],
   latest: [(value) => value === '', 'the target "latest" takes no value'],
+  backup: [(value) => /^\P{Cc}+$/u.test(value), 'the backup must be a label or a name'],
 };
 
 const TEXT = z.string().regex(/^\P{Cc}+$/u, 'must be text without control characters');
 const PATH = TEXT.startsWith('/', 'must be an absolute path');
 
-export const TARGET_KIND = z.enum(['time', 'lsn', 'name', 'xid', 'latest']);
+export const TARGET_KIND = z.enum(['time', 'lsn', 'name', 'xid', 'latest', 'backup']);
 const TARGET = z
   .object({ kind: TARGET_KIND, value: z.string().default('') })
   .superRefine(({ kind, value }, context) => {
@@ -80,7 +81,7 @@ export const RESTORE_REQUEST: z.ZodType<RestoreRequest> = z
     port: z.int('must be a number from 1 to 65535').min(1).max(65_535).optional(),
   })
   .superRefine((request, context) => {
-    const conflict = conflictIn(request);
+    const conflict = conflictIn(request) ?? conflictWithEnd(request);
     if (conflict !== undefined) context.addIssue(conflict);
   });
 
@@ -101,8 +102,19 @@ function conflictIn(request: RestoreRequest): string | undefined {
   if (isBaseBackup && choice !== undefined) return `--${choice.replace('_', '-')} does not apply to --from-basebackup`;
   if (request.port !== undefined && request.inspect !== true) return '--port needs --inspect';
   if (request.overwrite === true && request.inspect === true) return '--overwrite does not apply to --inspect';
-  const hasSides = !['name', 'latest'].includes(request.target.kind);
+  const hasSides = !['name', 'latest', 'backup'].includes(request.target.kind);
   return request.exclusive === true && !hasSides ? '--exclusive needs --to-time, --to-lsn or --to-xid' : undefined;
+}
+
+function conflictWithEnd(request: RestoreRequest): string | undefined {
+  const other = (['backup', 'timeline', 'from_basebackup'] as const).find((field) => request[field] !== undefined);
+  if (request.target.kind !== 'backup' || other === undefined) return undefined;
+  return `--${other.replace('_', '-')} does not apply to a restore to the end of a backup`;
+}
+
+/** The label or name of the backup that the request asks for, if any. */
+export function namedBackup({ target, backup }: Partial<RestoreRequest>): string | undefined {
+  return target?.kind === 'backup' ? target.value : backup;
 }
 
 /** A time as PostgreSQL prints it. */
@@ -112,6 +124,7 @@ export function utcText(iso: string): string {
 
 export function targetText({ kind, value }: Target): string {
   if (kind === 'time') return utcText(value);
+  if (kind === 'backup') return `the end of backup ${value}`;
   if (kind === 'name') return `restore point "${value}"`;
   return { lsn: `LSN ${value}`, xid: `transaction ${value}`, latest: 'the end of the WAL' }[kind];
 }

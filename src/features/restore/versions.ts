@@ -13,6 +13,7 @@ import { refusedSettings } from '../copies/server-settings.ts';
 import { type Host, within } from '../copies/host.ts';
 import type { RestoreRequest } from './request.ts';
 import type { VersionCheck } from './status.ts';
+import type { Catalog } from './plan/catalog.ts';
 
 const FIND_MS = 30_000;
 const ASK_MS = 10_000;
@@ -41,13 +42,16 @@ async function withVersion(host: Host, major: number): Promise<Host> {
 export async function assertVersion(
   host: Host,
   view: ClusterView,
-  backup: { readonly systemId: string; readonly majorVersion?: number },
+  backup: Pick<Catalog, 'systemId' | 'successorId' | 'majorVersion'>,
   { inspect }: Pick<RestoreRequest, 'inspect'>,
 ): Promise<void> {
   const [ours, member] = [host.binaries.majorVersion, host.context.name];
   const { systemId, majorVersion: theirs = ours } = backup;
   if (theirs === ours) return;
-  if (!isOfUpgradedCluster(view, systemId)) throw new Refusal(RESTORE_ERRORS.wrongVersion({ theirs, ours, member }));
+  // A rebuilt cluster has no record of its upgrades, but its stanza has.
+  const isEarlier = inspect === true && backup.successorId !== undefined;
+  if (!isEarlier && !isOfUpgradedCluster(view, systemId))
+    throw new Refusal(RESTORE_ERRORS.wrongVersion({ theirs, ours, member }));
   await withVersion(host, theirs);
   if (inspect === true) return;
   // A restore must work when members are lost, so one that does not answer is no obstacle.

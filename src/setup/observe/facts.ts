@@ -167,6 +167,8 @@ export interface LiveCluster {
   readonly dataBytes: number;
   /** Whether a drill has restored a backup from the current repository. */
   readonly hasTestedRestore?: boolean;
+  /** Whether a repository has backups with marks. */
+  readonly hasKeptBackups?: boolean;
   /** Read only for a plan that stops a node's PostgreSQL. */
   readonly diagnosis?: Diagnosis;
 }

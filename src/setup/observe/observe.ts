@@ -102,3 +102,15 @@ export async function readCluster(
   if (unasked[0] !== undefined && unasked.length === configured.length) throw new Refusal(unasked[0]);
   return { etcd, cluster };
 }
+
+/** Throws Refusal if the host does not answer. */
+export async function outputOf(
+  host: Host,
+  command: string,
+  { shellFor }: Pick<Observer, 'shellFor'>,
+  timeoutMs: number,
+): Promise<string> {
+  const result = await shellFor(host).run(command, timeoutMs);
+  if (result.kind !== 'exited') throw new Refusal(accessProblem(host, result));
+  return result.stdout;
+}

@@ -36,6 +36,8 @@ import { jsonOf } from '../observe/live-cluster.ts';
 import { nodeClient } from '../observe/node-access.ts';
 import { defineCall } from '../remote/call.ts';
 import { foreignTimelineNotes } from './foreign-timeline.ts';
+import { isEndOnly, keepReasons } from '../../features/repository/marks.ts';
+import { allBackupsOf } from '../../features/repository/pgbackrest/info.ts';
 
 const READ_MS = 240_000;
 const OR_REMOVE = 'if one of the two repositories is lost, take it out of the file';
@@ -53,11 +55,12 @@ export interface Source {
   readonly majorVersion: number;
   readonly backup: { readonly label: string; readonly bytes: number };
   readonly lastWalAt: string;
+  readonly hasKeptBackups?: boolean;
   /** Those that have backups. `isSecond` is its place in the given file. */
   readonly repositories: readonly {
     readonly location: string;
     readonly isSecond: boolean;
-    /** When each finished, oldest first. */
+    /** When each within the ordinary retention finished, oldest first. */
     readonly fullBackupsMs: readonly number[];
     readonly saved?: SavedSettings | undefined;
   }[];
@@ -134,12 +137,15 @@ export async function describeSource(request: unknown): Promise<Source> {
     majorVersion: found[0].catalog.majorVersion,
     backup: { label: route.backup.label, bytes: route.backup.bytes },
     lastWalAt: new Date(route.lastStoredMs).toISOString(),
+    hasKeptBackups: found.some(({ catalog }) => keepReasons(allBackupsOf(catalog), Date.now()).size > 0),
     repositories: found
       .toSorted((a, b) => lastStoredMs(b) - lastStoredMs(a))
       .map(({ catalog: { backups }, location, isSecond }) => ({
         location,
         isSecond,
-        fullBackupsMs: backups.filter(({ type }) => type === 'full').map(({ finishedAtMs }) => finishedAtMs),
+        fullBackupsMs: backups
+          .filter((each) => each.type === 'full' && !isEndOnly(each))
+          .map(({ finishedAtMs }) => finishedAtMs),
         saved: backups.map((each) => decodeSettings(each.settings ?? '')).findLast(Boolean),
       })),
     notes: [

@@ -146,7 +146,12 @@ function timesOf({ time, repoTime }: Rebuild): Record<'time' | 'repoTime', strin
 
 async function prepare(record: Rebuild, source: Source | undefined, run: Run): Promise<Prepared> {
   const prepared = await preparePlan(
-    { ...run.options, rebuild: record, planner: (input) => planRebuild(input, source) },
+    {
+      ...run.options,
+      rebuild: record,
+      hasKeptBackups: source?.hasKeptBackups,
+      planner: (input) => planRebuild(input, source),
+    },
     run,
     run.terminal,
   );

@@ -53,6 +53,8 @@ import { finalBlueprint, KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { PATHS } from '../render/layout.ts';
 import { smallestHardware } from '../../features/admin/tune/propose.ts';
 import { pauseProblems } from '../plan/pause-problems.ts';
+import { keepsBackups, olderReleaseProblems } from '../plan/kept-backups.ts';
+import { readPackageFile } from '../observe/read-package.ts';
 
 export interface PlanOptions
   extends Pick<PlanInput, 'keepsOldLookup'>, PackageOptions, VersionFlags, Pick<OriginOptions, 'allowOlderFile'> {
@@ -65,6 +67,8 @@ export interface PlanOptions
   readonly replacing?: Secrets | undefined;
   /** For `--from-backup`. The hosts of the original do not count as leaving. */
   readonly rebuild?: Rebuild;
+  /** The repository to rebuild from has backups with marks. */
+  readonly hasKeptBackups?: boolean | undefined;
   readonly planner?: (input: PlanInput) => Plan;
 }
 
@@ -168,7 +172,7 @@ async function prepareWith(
       ...preflightProblems({ spec, fixed, observation, probes }),
       ...pauseProblems(options.file, spec, observation.cluster?.config),
       ...(await virtualIpProblems(observation, observer)),
-      ...(isProblem(found) ? [found] : []),
+      ...(isProblem(found) ? [found] : await keptBackupProblems(observation, found, options, observer)),
     ],
     terminal,
   );
@@ -201,6 +205,22 @@ async function prepareWith(
   const reviewed = await planWithHealth(options.planner ?? ordinaryPlan, input, observer);
   const summary = planSummary(reviewed.plan, { spec, observation, applied });
   return { ...common, summary, plan: reviewed.plan, warnings: [...warnings, ...reviewed.warnings] };
+}
+
+async function keptBackupProblems(
+  observation: Observation,
+  packageFile: string | undefined,
+  options: PlanOptions,
+  observer: Observer,
+): Promise<readonly Problem[]> {
+  const [host] = observation.hosts;
+  if (host === undefined || !(options.hasKeptBackups === true || keepsBackups(observer.spec, observation))) return [];
+  // Without --package, the file has this kornakctl's version.
+  const given = options.package && packageFile;
+  return olderReleaseProblems(
+    observation.hosts,
+    given ? (await readPackageFile(given, host, observer)).version : undefined,
+  );
 }
 
 function ordinaryPlan(input: PlanInput): Plan {

@@ -1,5 +1,4 @@
 // What an update reads from the hosts. It keeps no progress file: the packages and the running processes show what is left to do.
-import { readFile } from 'node:fs/promises';
 import { NEAR_BYTES } from '../../client/operations/await-spare.ts';
 import { readFacts } from '../../client/planned-work/facts.ts';
 import { readDiagnosis } from '../../client/planned-work/findings.ts';
@@ -11,17 +10,15 @@ import { Refusal } from '../../system/refusal.ts';
 import { shellFile } from '../../system/shell-file.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import type { ApplyContext } from '../apply/step-runner.ts';
-import { accessing } from '../cluster-file/accessing.ts';
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { membersScript, parseMembers } from '../observe/etcd-members.ts';
 import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
 import { column, nodeClient, primarySql, type Servers, serversOf } from '../observe/node-access.ts';
-import { accessProblem, answerOf, firstAnswer } from '../observe/observe.ts';
+import { accessProblem, answerOf, firstAnswer, outputOf } from '../observe/observe.ts';
 import { tryCall, valueOf } from '../remote/call-host.ts';
 import { defineCall } from '../remote/call.ts';
 import { script } from '../remote/script.ts';
 import { SERVICES } from '../remote/services.ts';
-import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
 import { type Health, withinSpec } from './host-verdict.ts';
@@ -38,12 +35,6 @@ export interface Software {
   readonly hasFreshLists: boolean;
 }
 
-export interface PackageFile {
-  readonly path: string;
-  readonly version: string;
-  readonly architecture: string;
-}
-
 export type UpdateContext = Pick<ApplyContext, 'spec' | 'fixed' | 'shellFor'>;
 
 /** An empty file on each host that an update has yet to reboot. The reboot itself removes it. */
@@ -51,8 +42,6 @@ export const REBOOT_DUE = '/run/kornak-setup.reboot';
 
 const READ_MS = 60_000;
 const APT_MS = 1_200_000;
-/** A package is an ar archive. Its second member has the control fields, and that member's header has its size. */
-const CONTROL = { sizeAt: 120, sizeEnd: 130, start: 132 };
 
 /** A replica is behind if commits would wait long for it. Its replay does not matter until a switchover, which waits for that. */
 const PRIMARY_SQL = `SELECT json_build_object('standbyNames', current_setting('synchronous_standby_names'),
@@ -171,23 +160,4 @@ function allowedVersions(policy: string): Pick<PackageState, 'available' | 'phas
   const phased = versions.flatMap(({ version, isPhased }) => (isPhased ? version : []));
   const available = versions.flatMap(({ version, isPhased }) => (isPhased ? [] : version));
   return { available, ...(phased.length > 0 && { phased }) };
-}
-
-/** `host` decodes the start of the file, because this machine may have no dpkg. */
-export async function readPackageFile(path: string, host: Host, context: UpdateContext): Promise<PackageFile> {
-  const bytes = await accessing(path, () => readFile(path));
-  const size = Number(bytes.toString('latin1', CONTROL.sizeAt, CONTROL.sizeEnd));
-  const head = bytes.toString('base64', 0, CONTROL.start + size + 1);
-  const show = shellCommand('dpkg-deb', '--showformat=${Package} ${Version} ${Architecture}', '--show');
-  const command = `file=$(mktemp); printf %s '${head}' | base64 -d >"$file"; ${show} "$file" || :; rm "$file"`;
-  const [name, version = '', architecture = ''] = (await outputOf(host, command, context, READ_MS)).split(' ');
-  if (name !== KORNAK_PACKAGE)
-    throw new Refusal(SETUP_ERRORS.badPackageFile({ path, reason: 'it is not a Debian package of Kornak' }));
-  return { path, version, architecture };
-}
-
-async function outputOf(host: Host, command: string, { shellFor }: UpdateContext, timeoutMs: number): Promise<string> {
-  const result = await shellFor(host).run(command, timeoutMs);
-  if (result.kind !== 'exited') throw new Refusal(accessProblem(host, result));
-  return result.stdout;
 }

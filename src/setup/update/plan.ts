@@ -12,8 +12,9 @@ import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import { type Health, hostDowntime, hostObstacle } from './host-verdict.ts';
 import { type Machine, restartsAfter } from './machine.ts';
-import type { PackageFile, Software } from './observe.ts';
+import type { Software } from './observe.ts';
 import { commonVersion, compareVersions, type PackageState, type Program } from './packages.ts';
+import type { PackageFile } from '../observe/read-package.ts';
 
 export interface UpdateHost extends ObservedHost {
   readonly software: Software;

@@ -26,17 +26,11 @@ import { PATHS } from '../render/layout.ts';
 import type { FixedSettings } from '../render/manifest.ts';
 import { UPDATE_EXECUTORS } from './actions.ts';
 import { withExtensions } from './machine.ts';
-import {
-  type PackageFile,
-  readHealth,
-  readMachine,
-  readPackageFile,
-  readSoftware,
-  type UpdateContext,
-} from './observe.ts';
+import { readHealth, readMachine, readSoftware, type UpdateContext } from './observe.ts';
 import { compareVersions, needsFileFor, programsOn, selectPrograms } from './packages.ts';
 import { planUpdate, type UpdateHost, type UpdatePlan } from './plan.ts';
 import { switchoverWarnings } from '../observe/switchover-warnings.ts';
+import { type PackageFile, readPackageFile } from '../observe/read-package.ts';
 
 export interface UpdateOptions extends PlanFlags {
   readonly all?: boolean;

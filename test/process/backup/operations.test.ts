@@ -184,6 +184,30 @@ describe('expiry', () => {
     expect(pg1.calls('expire')).toHaveLength(1);
   });
 
+  test('that follows an automatic backup makes a request wait too', async () => {
+    const pg1 = new ScriptedMember();
+    pg1.on('expire', 'until [ -f "$dir/on-go" ]; do sleep 0.05; done');
+    const automatic = runAutomatically(pg1, 'backup', (operation) => takeBackup(operation, { type: 'full' }));
+    await isRunning(pg1, 'expire');
+    const queued = await startBackup(pg1);
+    expect(queued.record().is_queued).toBe(true);
+    pg1.on('go', '');
+    await automatic;
+    await pg1.rig.clock.advance(1_000);
+    expect(await queued.result).toMatchObject({ ok: true });
+  });
+
+  test('gives way to a queued request to keep a backup', async () => {
+    const pg1 = new ScriptedMember();
+    pg1.on('backup', `until [ -f "$dir/on-go" ]; do sleep 0.05; done; echo 'P00 INFO: new backup label = ${NEW}'`);
+    const automatic = runAutomatically(pg1, 'backup', (operation) => takeBackup(operation, { type: 'full' }));
+    await isRunning(pg1, 'backup');
+    await startOnRequest(pg1, 'keep', 'alice', () => Promise.resolve());
+    pg1.on('go', '');
+    expect(await automatic).toBe(true);
+    expect([pg1.calls('expire'), pg1.setup.state.expiry_problem]).toEqual([[], undefined]);
+  });
+
   test('waits for a clone that has no record', async () => {
     const pg1 = new ScriptedMember({ clone_replicas: true });
     pg1.view = { ...pg1.view, members: [member('pg2', { state: 'creating replica' })] };

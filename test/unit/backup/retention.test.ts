@@ -58,7 +58,7 @@ describe('after a restore', () => {
   });
 
   test('differential backups are spared too', () => {
-    expect(expiryRuns(on(11, { diff: 1 }), undefined)[0]?.args).toContain('--reset-repo1-retention-diff');
+    expect(expiryRuns(on(11, { diff: 1 }), undefined)[0]?.args).not.toContain('--repo1-retention-diff=1');
   });
 
   test('a copy that is restored every night still expires old backups', () => {

@@ -23,6 +23,16 @@ const BACKUP_COLUMNS = [
   { title: 'Database size', class: 'number' },
   { title: 'Stored', class: 'number' },
 ];
+const KEPT_COLUMNS = [
+  { title: 'Finished' },
+  { title: 'Kept as', class: 'wrap' },
+  { title: 'Until' },
+  { title: 'State' },
+  { title: 'Label' },
+  { title: 'Restores', class: 'wrap' },
+  { title: 'Verified' },
+  { title: 'Stored', class: 'number' },
+];
 const DRILL_COLUMNS = [
   { title: 'Finished' },
   { title: 'Result' },
@@ -121,8 +131,37 @@ function Repository({ backups: all, now, name }: RepositoryProps) {
           />
         </Card>
       )}
+      {all.kept && <Kept kept={all.kept} title={`Kept backups${suffix}`} />}
       <Drills drills={drills} name={name} suffix={suffix} />
     </>
+  );
+}
+
+function dateWithYear(at: number | undefined, otherwise = ''): string {
+  return at === undefined ? otherwise : new Date(at).toLocaleDateString('en-US', { dateStyle: 'medium' });
+}
+
+function Kept({ kept, title }: Required<Pick<Backups, 'kept'>> & { readonly title: string }) {
+  const bytes = kept.reduce((sum, it) => sum + it.storedBytes, 0);
+  return (
+    <Card title={title} aside={<span>{sizeText(bytes)}, not counting WAL</span>}>
+      <Table
+        label={title}
+        columns={KEPT_COLUMNS}
+        rows={kept
+          .toReversed()
+          .map((it) => [
+            dateWithYear(it.finishedAt),
+            it.reasons,
+            dateWithYear(it.until, 'You release it'),
+            <BackupState state={it.state} />,
+            <span class="code">{it.label}</span>,
+            `${it.isEndOnly ? 'Only its end' : 'Also later times'}${it.version === undefined ? '' : `, with PostgreSQL ${it.version}`}`,
+            dateWithYear(it.verifiedAt, 'Not yet'),
+            sizeText(it.storedBytes),
+          ])}
+      />
+    </Card>
   );
 }
 

@@ -20,6 +20,7 @@ import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { putRecord, RECORD_VERSION, recordAt } from '../records.ts';
 import { isMissing } from '../../repository/archive-index.ts';
 import { type Catalog, runsOf, WalPath } from '../../repository/coverage.ts';
+import { isEndOnly } from '../../repository/marks.ts';
 
 const PUSH_MS = 120_000;
 const ANSWER_MS = 55_000;
@@ -33,7 +34,7 @@ const MISSING_MAX = 5_000;
  */
 export function missingFiles(catalog: Catalog, segmentBytes: bigint, archivedLsn: Lsn): readonly string[] {
   const path = new WalPath(catalog, segmentBytes);
-  const backups = catalog.backups.filter((backup) => path.includes(backup));
+  const backups = catalog.backups.filter((backup) => path.includes(backup) && !isEndOnly(backup));
   const missing: string[] = [];
   const first = Math.min(...backups.map(({ startLsn }) => path.numberAt(startLsn)));
   const runs = runsOf(catalog.archived, path, { first, last: path.numberAt(archivedLsn) - 1 });

@@ -1,4 +1,5 @@
 // One look at the repository. On the primary, it also creates the stanza and fills gaps in the archive.
+import { isDeepStrictEqual } from 'node:util';
 import { heldWalBytes } from '../../../config/features/backup.ts';
 import { type Lsn, lsnFromText } from '../../../core/model/lsn.ts';
 import { formerSystemIds, lastRestore } from '../../../core/model/restore.ts';
@@ -11,7 +12,7 @@ import type { ServerFacts } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';
 import { IMPATIENT, readContents, readInfo, READING_MS } from '../../repository/pgbackrest/catalog.ts';
 import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
-import { changeState, recordAt } from '../records.ts';
+import { changeState, damagedIn, recordAt, type RepositoryState } from '../records.ts';
 import type { BackupEntry, BackupListing } from '../../repository/status.ts';
 import { directoryOf, isMissing } from '../../repository/archive-index.ts';
 import {
@@ -25,6 +26,8 @@ import {
 import { fill, type Lacking, missingFiles } from './fill.ts';
 import { listingOf } from './listing.ts';
 import type { SavedScan } from './saved-scan.ts';
+import { allBackupsOf } from '../../repository/pgbackrest/info.ts';
+import { nextRoster, type Roster } from '../keeping/roster.ts';
 
 interface Reading {
   readonly catalog: Catalog;
@@ -35,6 +38,8 @@ interface Reading {
 export interface Inspection extends Reading {
   readonly coverage: Coverage;
   readonly listing: BackupListing;
+  /** The backups that should be kept. The list in etcd can be newer, and would make a new mark look lost. */
+  readonly kept: Roster;
   readonly archivedLsn: Lsn | undefined;
 }
 
@@ -59,14 +64,22 @@ const OLD_PRIMARY_MS = 5_000;
 
 export async function inspect(setup: Setup, options: InspectOptions): Promise<Inspection> {
   const { facts, archivedLsn } = options;
+  const { kept: known = [] } = setup.state;
   const waitingFromLsn = archivedLsn ?? announcedLsn(setup);
   const reading =
     facts === undefined || archivedLsn === undefined
       ? { catalog: await read(setup, options) }
       : await readAndRepair(setup, { ...options, facts, archivedLsn });
   const { catalog } = reading;
-  const coverage = coverageOf(catalog, { damaged: damagedIn(setup), archivedLsn, waitingFromLsn });
-  return { ...reading, coverage, archivedLsn, listing: listingOf(await setup.repository(), catalog, coverage) };
+  const coverage = coverageOf(catalog, { damaged: damagedIn(setup.state), archivedLsn, waitingFromLsn });
+  const kept = nextRoster(known, allBackupsOf(catalog), Date.now());
+  return {
+    ...reading,
+    coverage,
+    kept,
+    archivedLsn,
+    listing: listingOf(await setup.repository(), catalog, coverage, setup.state),
+  };
 }
 
 /** How far the primary says that it has archived. Without a leader, no segment is on its way. */
@@ -75,8 +88,10 @@ function announcedLsn({ context }: Setup): Lsn | undefined {
   return lsnFromText(recordAt(context.keys, 'archive')?.archived_lsn ?? '');
 }
 
-function damagedIn({ state: { damaged = [], unrestorable = [] } }: Setup): readonly string[] {
-  return [...damaged, ...unrestorable];
+async function noteKept({ context, id, state }: Setup, catalog: Catalog): Promise<void> {
+  const change = ({ kept = [] }: RepositoryState) => ({ kept: nextRoster(kept, allBackupsOf(catalog), Date.now()) });
+  if (context.cluster().isCurrent && !isDeepStrictEqual(change(state).kept, state.kept ?? []))
+    await changeState(context.keys, id, change);
 }
 
 /** Reads the backups without listing the archive. A backup lacks WAL if `last` has found that. */
@@ -89,7 +104,7 @@ export async function readBackups(
   const history = (await localHistory(setup, facts)) ?? [];
   const states = new Map(last?.coverage.backups.map(({ label, state }) => [label, state]));
   const catalog = { ...contents, timeline: facts.timeline ?? 1, history };
-  return backupEntries(catalog, damagedIn(setup), ({ label }) => states.get(label) === 'missing_wal');
+  return backupEntries(catalog, damagedIn(setup.state), ({ label }) => states.get(label) === 'missing_wal');
 }
 
 /** Reads the backups before the archive, so that the index has the WAL of every backup. */
@@ -135,9 +150,10 @@ async function readAndRepair(setup: Setup, options: PrimaryOptions): Promise<Rea
     await createStanza(setup);
     return read(setup, options);
   });
-  const hasBackups = [catalog, ...(catalog.earlier ?? [])].some(({ backups }) => backups.length > 0);
+  const hasBackups = allBackupsOf(catalog).length > 0;
   if ((state.has_backups ?? false) !== hasBackups && context.cluster().isCurrent)
     await changeState(context.keys, setup.id, { has_backups: hasBackups });
+  await noteKept(setup, catalog);
   const waitMs = promotedAtMs + OLD_PRIMARY_MS - context.clock.bootMs();
   if (waitMs > 0 && missingFiles(catalog, facts.segmentBytes, archivedLsn).length > 0) {
     await pause(waitMs, setup.deadline(waitMs));

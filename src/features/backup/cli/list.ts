@@ -13,11 +13,12 @@ import { Refusal } from '../../../system/refusal.ts';
 import { BACKUP_API } from '../api.ts';
 import { gapToText } from '../../repository/coverage.ts';
 import { forSecond } from '../../repository/second-texts.ts';
-import type { BackupListing } from '../../repository/status.ts';
+import type { BackupEntry, BackupListing } from '../../repository/status.ts';
 import { localReaders, type Readers } from './local-listing.ts';
 import { failureJson, reportingFailure } from '../../../ctl/output/json-failure.ts';
 import { leaderOf } from './shared.ts';
 import { parseTypedTime, timeToText } from '../../../ctl/typed-time.ts';
+import { lastUntil, reasonsText } from '../../repository/marks.ts';
 
 export interface ListFlags {
   readonly cluster?: string | undefined;
@@ -38,6 +39,14 @@ const COLUMNS = [
   { title: 'Database', isRight: true },
   { title: 'Stored', isRight: true },
   { title: 'State' },
+];
+
+const KEPT_COLUMNS = [
+  { title: 'Kept backup' },
+  { title: 'Kept as' },
+  { title: 'Until' },
+  { title: 'Stored', isRight: true },
+  { title: 'Verified' },
 ];
 
 export function list(flags: ListFlags, options: GlobalOptions, parts: ProgramParts): Promise<number> {
@@ -127,10 +136,12 @@ async function readers(flags: ListFlags, options: GlobalOptions, { open, termina
   }
 }
 
-export function rangeLines({ restorable, gaps, unchecked_segments: unchecked }: BackupListing): readonly string[] {
+export function rangeLines(listing: BackupListing): readonly string[] {
+  const { restorable, gaps, unchecked_segments: unchecked, backups, before_upgrade: earlier = [] } = listing;
+  const hasKept = [...earlier, ...backups].some(({ kept }) => kept !== undefined);
   return [
     ...restorable.map(({ from, to }) => `Restorable from ${timeToText(from)} to ${timeToText(to)}`),
-    ...(restorable.length === 0 ? ['Nothing can be restored'] : []),
+    ...(restorable.length === 0 ? [hasKept ? 'No range of time can be restored' : 'Nothing can be restored'] : []),
     ...gaps.map(
       (gap) => `Missing from the archive: ${gapToText(gap)}${gap.is_covered ? '' : '; no backup follows this gap'}`,
     ),
@@ -142,7 +153,7 @@ function listingLines(listing: BackupListing): readonly string[] {
   const { repository, stanza, encrypted, backups } = listing;
   const earlier = (listing.before_upgrade ?? []).map((backup) => ({
     ...backup,
-    state: `before upgrade (PostgreSQL ${backup.postgresql_version})`,
+    state: `before upgrade (PostgreSQL ${backup.postgresql_version})${backup.is_damaged ? ', damaged' : ''}`,
   }));
   const rows = [...earlier, ...backups].map((backup) => [
     backup.label,
@@ -151,12 +162,34 @@ function listingLines(listing: BackupListing): readonly string[] {
     String(backup.timeline),
     sizeText(backup.database_bytes),
     sizeText(backup.repository_bytes),
-    backup.state.replace('_wal', ' WAL').replace('_', ' '),
+    `${backup.state.replace('_wal', ' WAL').replace('_', ' ')}${backup.end_only ? ', end only' : ''}`,
   ]);
   return [
     `Repository ${repository}, stanza ${stanza}${encrypted ? ', encrypted' : ''}`,
     rows.length === 0 ? 'No backups yet; run "kornakctl backup create"' : prettyTable(COLUMNS, rows),
     ...rangeLines(listing),
+    ...keptLines([...earlier, ...backups]),
     ...(listing.notes ?? []).map((note) => `Note: ${note}`),
+  ];
+}
+
+function keptLines(all: readonly Omit<BackupEntry, 'state'>[]): readonly string[] {
+  const backups = all.filter((backup) => backup.kept !== undefined || backup.end_only === true);
+  if (backups.length === 0) return [];
+  const rows = backups.map(({ label, kept, repository_bytes: bytes, verified_at: verified }) => {
+    const until = lastUntil(kept ?? []);
+    const why =
+      kept === undefined
+        ? ['no longer kept', 'the next expiry']
+        : [reasonsText(kept), until === null ? 'you release it' : timeToText(until)];
+    return [label, ...why, sizeText(bytes), verified?.slice(0, 10) ?? ''];
+  });
+  const size = (some: typeof all): string => sizeText(some.reduce((sum, each) => sum + each.repository_bytes, 0));
+  return [
+    prettyTable(KEPT_COLUMNS, rows),
+    `Kept backups take ${size(backups)} of ${size(all)}, not counting WAL. The others expire with the ordinary retention.`,
+    ...(backups.some((backup) => backup.end_only)
+      ? ['"end only" restores just the moment at which it finished: kornakctl restore --inspect --backup NAME_OR_LABEL']
+      : []),
   ];
 }

@@ -1,4 +1,4 @@
-// kornakctl backup create, verify, expire and drill.
+// kornakctl backup create, verify, expire, drill, keep and release.
 import type { TaskEndpoint } from '../../../client/endpoint.ts';
 import type { RepositoryName } from '../../../config/features/backup.ts';
 import type { Member } from '../../../core/model/cluster.ts';
@@ -10,13 +10,22 @@ import { followTask } from '../../../ctl/follow-task.ts';
 import { endDryRun } from '../../../ctl/plan-options.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
-import { Refusal } from '../../../system/refusal.ts';
+import { Refusal, WrongUsage } from '../../../system/refusal.ts';
 import { BACKUP_API } from '../api.ts';
-import type { BackupResult, DrillResult, ExpireResult, VerifyResult } from '../../repository/status.ts';
+import type {
+  BackupResult,
+  DrillResult,
+  ExpireResult,
+  KeepResult,
+  ReleaseResult,
+  VerifyResult,
+} from '../../repository/status.ts';
 import { announceExpiry, holdLines, showBackupPlan } from './plan.ts';
 import { leaderOf } from './shared.ts';
 import { reportingFailure } from '../../../ctl/output/json-failure.ts';
 import { timeToText } from '../../../ctl/typed-time.ts';
+import { olderAgentProblem } from '../../../core/settings/kept-backups.ts';
+import { keepLines, releaseLines, untilOf } from './keeping.ts';
 
 export interface OperationFlags {
   readonly cluster?: string | undefined;
@@ -24,6 +33,10 @@ export interface OperationFlags {
   readonly type?: string;
   readonly member?: string;
   readonly label?: string;
+  readonly keep?: string;
+  readonly name?: string;
+  readonly until?: string;
+  readonly surplus?: true;
   readonly dryRun?: true;
   readonly startOver?: true;
   readonly force?: true;
@@ -33,10 +46,11 @@ export interface OperationFlags {
 
 const TYPE_NAMES = { full: 'Full', diff: 'Differential', incr: 'Incremental' } as const;
 
-function backupLines({ backup, member, duration_ms: ms, expired, notes }: BackupResult): readonly string[] {
+function backupLines({ backup, member, duration_ms: ms, kept, expired, notes }: BackupResult): readonly string[] {
   const sizes = `${sizeText(backup.database_bytes)}, stored as ${sizeText(backup.repository_bytes)}`;
   return [
     `${TYPE_NAMES[backup.type]} backup ${backup.label} of ${member} finished in ${durationText(ms)} (${sizes})`,
+    ...(kept === undefined ? [] : keepLines(kept)),
     ...notes.map((note) => `Note: ${note}`),
     ...(expired.length === 0 ? [] : expireLines({ expired, dry_run: false })),
   ];
@@ -56,6 +70,10 @@ function verifyLines({ backups, wal_segments: segments, duration_ms: ms }: Verif
 }
 
 function drillLines(result: DrillResult): readonly string[] {
+  if (result.not_started !== undefined)
+    return [
+      `The files of backup ${result.label} match their checksums, but PostgreSQL was not started: ${result.not_started}`,
+    ];
   const commit = result.last_commit_at === null ? '' : `, last commit at ${timeToText(result.last_commit_at)}`;
   return [
     `Drill of backup ${result.label} passed on ${result.member} in ${durationText(result.duration_ms)}`,
@@ -69,6 +87,8 @@ interface Results {
   readonly verify: VerifyResult;
   readonly expire: ExpireResult;
   readonly drill: DrillResult;
+  readonly keep: KeepResult;
+  readonly release: ReleaseResult;
 }
 
 export type OperationName = keyof Results;
@@ -83,6 +103,8 @@ const OPERATIONS: {
   verify: [BACKUP_API.verify, verifyLines],
   expire: [BACKUP_API.expire, expireLines],
   drill: [BACKUP_API.drill, drillLines],
+  keep: [BACKUP_API.keep, keepLines],
+  release: [BACKUP_API.release, releaseLines],
 };
 
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- It ties the endpoint's result to its printer.
@@ -93,15 +115,14 @@ export function runOperation<Name extends OperationName>(
 ): Promise<number> {
   const { terminal } = session;
   const [endpoint, lines] = OPERATIONS[name];
-  const { type, member, label, dryRun, json: isJson = false } = flags;
+  const { dryRun, json: isJson = false } = flags;
   return reportingFailure(terminal, isJson, async () => {
-    const leader = await leaderOf(flags.cluster, session);
-    // Older members refuse the field.
-    const repo = flags.repo === 'second' ? flags.repo : undefined;
+    const body = bodyOf(flags, terminal.now());
+    const keeps = name === 'keep' || flags.keep !== undefined;
+    const leader = await leaderOf(flags.cluster, session, keeps ? olderAgentProblem : undefined);
     if (name === 'create' && dryRun) return showBackupPlan(session, leader, flags);
     if (name === 'create') await announceExpiry(session, leader, flags);
-    if (needsConsent(name, flags)) await confirmExpiry(session, leader, { repo, label });
-    const body = { repo, type, member, label, dry_run: dryRun, start_over: flags.startOver };
+    await askConsent(name, flags, session, { leader, body });
     const task = await callFeature(session, leader, { ...endpoint, body });
     if (!flags.wait) {
       const started = `Started ${task.kind} on ${leader.name} as task ${task.id}; "kornakctl backup status" shows its progress`;
@@ -115,15 +136,39 @@ export function runOperation<Name extends OperationName>(
   });
 }
 
-function needsConsent(name: OperationName, { label, dryRun, force }: OperationFlags): boolean {
-  return name === 'expire' && label !== undefined && !dryRun && !force;
+/** Leaves out what was not given, because older members refuse the fields that they do not know. */
+function bodyOf(flags: OperationFlags, now: Date): object {
+  const { type, member, label, name, keep, surplus } = flags;
+  const until = untilOf(flags.until, now);
+  if (until !== undefined && (keep ?? name) === undefined)
+    throw new WrongUsage(BACKUP_ERRORS.invalidRequest({ detail: '--until needs --keep' }));
+  const repo = flags.repo === 'second' ? flags.repo : undefined;
+  const keeping = keep === undefined ? { name, until, surplus } : { keep: { name: keep, until } };
+  return { repo, type, member, label, dry_run: flags.dryRun, start_over: flags.startOver, ...keeping };
 }
 
-async function confirmExpiry(session: Session, leader: Member, backup: object): Promise<void> {
-  const trial = await callFeature(session, leader, { ...BACKUP_API.expire, body: { ...backup, dry_run: true } });
-  const { expired } = await followTask(session, leader, BACKUP_API.expire, trial);
-  if (!(await session.terminal.confirm(`Delete ${expired.join(', ')} and the WAL that only they need?`)))
-    throw new Refusal(BACKUP_ERRORS.cancelled({ operation: 'expire' }));
+/** Names the backups that the request gives up. Throws Refusal unless the operator agrees. */
+async function askConsent(
+  name: OperationName,
+  { label, dryRun, force }: OperationFlags,
+  session: Session,
+  { leader, body }: { readonly leader: Member; readonly body: object },
+): Promise<void> {
+  if (dryRun || force) return;
+  const trial = async <Result>(endpoint: TaskEndpoint<Result>): Promise<Result> => {
+    const task = await callFeature(session, leader, { ...endpoint, body: { ...body, dry_run: true } });
+    return followTask(session, leader, endpoint, task);
+  };
+  const confirm = async (question: string): Promise<void> => {
+    if (!(await session.terminal.confirm(question))) throw new Refusal(BACKUP_ERRORS.cancelled({ operation: name }));
+  };
+  if (name === 'expire' && label !== undefined)
+    await confirm(`Delete ${(await trial(BACKUP_API.expire)).expired.join(', ')} and the WAL that only they need?`);
+  if (name !== 'release') return;
+  const plan = await trial(BACKUP_API.release);
+  if (plan.released.length + plan.gone.length === 0) return;
+  for (const line of releaseLines(plan)) session.terminal.talk(line);
+  await confirm('Release them?');
 }
 
 export function takeOver(flags: OperationFlags, session: Session): Promise<number> {

@@ -1,13 +1,14 @@
-// The runs that nobody asks for: schedules, the first backup, a backup after a gap, and an expiry that had to wait.
+// The runs that nobody asks for: schedules, the first backup, a backup after a gap, an expiry that had to wait, and the care of kept backups.
 import { isScheduleDeferred, runIfDue } from '../../schedule.ts';
 import type { Inspection } from '../archive/inspect.ts';
 import { isSuspended, needsFullBackup } from '../archive/suspension.ts';
 import { takeBackup } from './backup.ts';
 import { reasonForBackup } from './choices.ts';
-import { drill } from './drill.ts';
+import { drill, drillNextKept } from './drill.ts';
 import { expireOnRequest, isExpiryDue } from './expire.ts';
 import { type JobKind, runAutomatically, runningJobs, type Service, type Work } from './start.ts';
 import { verify } from './verify.ts';
+import { areMarksDue, markPeriods } from './keep.ts';
 
 /** In the order in which they run if several are due. */
 export const SCHEDULES = ['full', 'diff', 'incr', 'verify', 'drill'] as const;
@@ -21,6 +22,9 @@ const EXPIRY_RETRY_MS = 3_600_000;
 export class Automatic {
   readonly #service: Service;
   #expiryNotBeforeMs = 0;
+  #marksNotBeforeMs = 0;
+  /** The inspection in which missing marks were last looked for. A change of settings causes a new one. */
+  #marksChecked: Inspection | undefined;
   #need: { notBeforeMs: number; attempts: number } | undefined;
   /** When a backup last ran because the previous one was unusable. */
   #repairedAtMs = Number.NEGATIVE_INFINITY;
@@ -46,6 +50,29 @@ export class Automatic {
     }
     if (this.#canRun()) await this.#backUpIfNeeded();
     if (this.#canRun()) await this.#expireIfDue();
+    if (this.#canRun()) await this.#markIfDue();
+    if (this.#canRun()) await this.#drillKeptIfDue();
+  }
+
+  /** An expiry stores the marks too, but the next one may be days away. */
+  async #markIfDue(): Promise<void> {
+    const { clock } = this.#service.setup.context;
+    const { inspection } = this.#service.watcher;
+    if (inspection === undefined || inspection === this.#marksChecked || clock.bootMs() < this.#marksNotBeforeMs)
+      return;
+    this.#marksChecked = inspection;
+    if (areMarksDue(this.#service, inspection) && !(await runAutomatically(this.#service, 'keep', markPeriods)))
+      this.#marksNotBeforeMs = clock.bootMs() + EXPIRY_RETRY_MS;
+  }
+
+  /** One kept backup for each scheduled drill, however many there are. A failure uses up the turn. */
+  async #drillKeptIfDue(): Promise<void> {
+    const { context, state } = this.#service.setup;
+    const { drill: cron, timeZone } = context.settings().schedule;
+    const when = { cron: (state.kept ?? []).length > 0 ? cron : undefined, timeZone };
+    await runIfDue(context, 'kept', when, () =>
+      runAutomatically(this.#service, 'drill', drillNextKept).then(() => true),
+    );
   }
 
   async #expireIfDue(): Promise<void> {

@@ -18,6 +18,8 @@ import { chooseReplica, runOnReplica } from './delegate.ts';
 import { expireAfterBackup } from './expire.ts';
 import { type Findings, recorded } from './recorded.ts';
 import { withServer } from './standby-link.ts';
+import { assertCanKeep, type KeepRequest, nameBackup } from './keep.ts';
+import { storedIn } from '../keeping/stored-marks.ts';
 
 export interface BackupRequest {
   readonly type: BackupType;
@@ -25,6 +27,7 @@ export interface BackupRequest {
   readonly member?: string | undefined;
   /** Start an empty repository where one with backups used to be. */
   readonly startsOver?: boolean | undefined;
+  readonly keep?: KeepRequest | undefined;
 }
 
 /** Failures that are not the replica's. */
@@ -37,14 +40,17 @@ const SAME_ON_PRIMARY = new Set<string>([
 /** pgBackRest retries a file twice, 15 s apart. A bucket that throttles needs longer, above all where HTTP 429 is not retried. */
 const BUCKET_RETRIES = '--job-retry=8';
 
-export function takeBackup(operation: Operation, request: BackupRequest): Promise<BackupResult> {
+export async function takeBackup(operation: Operation, request: BackupRequest): Promise<BackupResult> {
   const { setup, watcher, task } = operation;
+  const { keep, startsOver = false } = request;
+  // A name that is refused is no failed backup.
+  if (keep !== undefined) assertCanKeep(operation, storedIn(await watcher.inspect({ startsOver })), keep);
   return recorded(operation, 'backup', async (findings) => {
     task.progress({ phase: 'checking the repository' });
     await setup.repository();
     await watcher.readServer();
     watcher.assertReady();
-    const before = await watcher.backups(request.startsOver);
+    const before = await watcher.backups(startsOver);
     // If archiving fails, pgBackRest gives up only after a minute, and without the cause.
     await watcher.archiveCurrentWal(operation.deadline);
     const { suspension } = setup.state;
@@ -58,19 +64,23 @@ export function takeBackup(operation: Operation, request: BackupRequest): Promis
     findings.label = label;
     task.progress({ phase: 'checking the backup' });
     const backups = await backupsAfterwards(operation, notes);
-    const backup = backups.find((each) => each.label === label);
-    if (backup?.state === 'page_errors')
-      throw new KornakError(BACKUP_ERRORS.pageErrors({ label, member: findings.member }));
-    if (backup?.state !== 'ok')
-      throw new KornakError(BACKUP_ERRORS.walMissing({ detail: `backup ${label} cannot be restored` }));
+    const backup = soundBackup(backups, label, findings.member);
+    const kept = keep && (await nameBackup(operation, storedIn(await watcher.latest()), { ...keep, label }));
     if (suspension !== undefined && suspension.resumed_at === setup.state.suspension?.resumed_at)
       await changeState(setup.context.keys, setup.id, { suspension: undefined });
     // An inspection may run `stanza-upgrade`, which writes the same file under another lock.
     await watcher.betweenInspections(() => saveSettings(operation));
     // Only now, so that a bad backup never displaces a good one.
     const expired = expiryRefusal(backups, undefined) === undefined ? await expireAfterBackup(operation, notes) : [];
-    return [{ backup, expired, notes }, `${backup.type} backup ${label} finished on ${findings.member}`];
+    return [{ backup, kept, expired, notes }, `${backup.type} backup ${label} finished on ${findings.member}`];
   });
+}
+
+function soundBackup(backups: readonly BackupEntry[], label: string, member: string): BackupEntry {
+  const backup = backups.find((each) => each.label === label);
+  if (backup?.state === 'ok') return backup;
+  if (backup?.state === 'page_errors') throw new KornakError(BACKUP_ERRORS.pageErrors({ label, member }));
+  throw new KornakError(BACKUP_ERRORS.walMissing({ detail: `backup ${label} cannot be restored` }));
 }
 
 /** pgBackRest has waited for the new backup's own WAL, so an archive that cannot be listed does not fail it. */

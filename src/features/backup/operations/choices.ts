@@ -32,11 +32,15 @@ export function damagedMembers(
   return members.filter(({ name, data }) => name === found || isDamaged(data)).map(({ name }) => name);
 }
 
+/** A backup that only restores its own end does not protect the current data. */
+export function isGood(backup: BackupEntry | undefined): boolean {
+  return backup?.state === 'ok' && backup.end_only !== true;
+}
+
 /** pgBackRest would build on a backup that is damaged or belongs to an abandoned timeline. */
 export function effectiveType(wanted: BackupType, backups: readonly BackupEntry[]): BackupType {
-  const isSound = (backup: BackupEntry | undefined): boolean => backup?.state === 'ok';
-  if (wanted === 'full' || !isSound(backups.findLast(({ type }) => type === 'full'))) return 'full';
-  return wanted === 'incr' && isSound(backups.at(-1)) ? 'incr' : 'diff';
+  if (wanted === 'full' || !isGood(backups.findLast(({ type }) => type === 'full'))) return 'full';
+  return wanted === 'incr' && isGood(backups.at(-1)) ? 'incr' : 'diff';
 }
 
 /** Why a backup is needed now, regardless of the schedule. */
@@ -48,7 +52,6 @@ export function reasonForBackup(coverage: Coverage): 'first' | 'gap' | undefined
 
 /** Why pgBackRest must not expire `label`, or apply the retention if it is undefined. */
 export function expiryRefusal(backups: readonly BackupEntry[], label: string | undefined): Problem | undefined {
-  const isGood = ({ state }: BackupEntry): boolean => state === 'ok';
   if (label === undefined) {
     const newest = backups.findLast(({ type }) => type === 'full');
     return newest === undefined || isGood(newest) ? undefined : BACKUP_ERRORS.lastGoodBackup({ label: 'old backups' });

@@ -10,6 +10,10 @@ import type { Operation } from './start.ts';
 import { chooseReplica, runOnReplica } from './delegate.ts';
 import { type DrillPlan, runDrill } from './run-drill.ts';
 import { type Findings, recorded } from './recorded.ts';
+import { currentMarks, isEndOnly } from '../../repository/marks.ts';
+import { allBackupsOf, type Backup } from '../../repository/pgbackrest/info.ts';
+import { type RepositoryState, stamped } from '../records.ts';
+import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 
 export interface DrillRequest {
   /** By default, the latest backup. */
@@ -22,7 +26,7 @@ export function planDrill(
   { catalog, coverage }: Pick<Inspection, 'catalog' | 'coverage'>,
   label: string | undefined,
 ): DrillPlan {
-  const onTimeline = coverage.backups.filter(({ state }) => state !== 'other_timeline');
+  const onTimeline = coverage.backups.filter((each) => each.state !== 'other_timeline' && each.end_only !== true);
   const backup = label === undefined ? onTimeline.at(-1) : onTimeline.find((each) => each.label === label);
   const startSegment = catalog.backups.find((each) => each.label === backup?.label)?.startSegment;
   if (backup === undefined || startSegment === undefined || coverage.lastSegment === undefined)
@@ -34,30 +38,77 @@ export function planDrill(
   return { label: backup.label, timeline: catalog.timeline, last_segment: coverage.lastSegment };
 }
 
-export function drill(operation: Operation, request: DrillRequest): Promise<DrillResult> {
-  const { setup, watcher, task } = operation;
+/** The kept backup that has gone longest without a drill. A new one counts from its own time, so that it starves no old one. */
+export function nextInTurn(
+  backups: readonly Backup[],
+  tried: RepositoryState['kept_tried'],
+  nowMs: number,
+): Backup | undefined {
+  const sinceMs = ({ label, finishedAtMs }: Backup): number => Date.parse(tried?.[label] ?? '') || finishedAtMs;
+  return backups
+    .filter((backup) => currentMarks(backup, nowMs).length > 0)
+    .toSorted((a, b) => sinceMs(a) - sinceMs(b))[0];
+}
+
+export async function drillNextKept(operation: Operation): Promise<DrillResult | undefined> {
+  const { catalog } = await operation.watcher.inspect();
+  const backup = nextInTurn(allBackupsOf(catalog), operation.setup.state.kept_tried, Date.now());
+  return backup && drillKept(operation, backup, undefined);
+}
+
+/** Recovers it only to its own end. */
+function drillKept(operation: Operation, backup: Backup, member: string | undefined): Promise<DrillResult> {
+  const { label, timeline, stopSegment } = backup;
+  const plan = { label, timeline, last_segment: stopSegment, to_end: true };
+  return recorded(operation, 'drill of a kept backup', (findings) => {
+    findings.state = stamped(operation.setup.state, 'kept_tried', [label]);
+    return runAndJudge(operation, plan, member, findings);
+  });
+}
+
+export async function drill(operation: Operation, { label, member }: DrillRequest): Promise<DrillResult> {
+  const { watcher, task } = operation;
+  const backups = label === undefined ? [] : allBackupsOf((await watcher.inspect()).catalog);
+  const named = backups.find((backup) => backup.label === label);
+  if (named !== undefined && (isEndOnly(named) || currentMarks(named, Date.now()).length > 0))
+    return drillKept(operation, named, member);
   return recorded(operation, 'drill', async (findings) => {
     task.progress({ phase: 'checking the archive' });
     await watcher.inspect();
     await watcher.archiveCurrentWal(operation.deadline);
-    const plan = planDrill(await watcher.inspect(), request.label);
-    const others = (setup.state.unrestorable ?? []).filter(
-      (label) => label !== plan.label && watcher.inspection?.catalog.backups.some((each) => each.label === label),
-    );
-    findings.label = plan.label;
-    try {
-      const facts = await runSomewhere(operation, plan, request.member, findings);
-      findings.state = { unrestorable: others };
-      return [facts, `restore drill of backup ${plan.label} passed on ${findings.member}`];
-    } catch (error) {
-      const codes = [BACKUP_ERRORS.corrupt.code, BACKUP_ERRORS.recoveryFailed.code];
-      if (!codes.includes(featureProblem('backup', error).code)) throw error;
-      // Throws if the repository has gone away, which says nothing about the backup.
-      await watcher.inspect();
-      findings.state = { unrestorable: [...others, plan.label] };
-      throw error;
-    }
+    return runAndJudge(operation, planDrill(await watcher.inspect(), label), member, findings);
   });
+}
+
+async function runAndJudge(
+  operation: Operation,
+  plan: DrillPlan,
+  member: string | undefined,
+  findings: Findings,
+): Promise<readonly [DrillFacts, string]> {
+  const { setup, watcher } = operation;
+  const present = watcher.inspection === undefined ? [] : allBackupsOf(watcher.inspection.catalog);
+  const others = (setup.state.unrestorable ?? []).filter(
+    (label) => label !== plan.label && present.some((each) => each.label === label),
+  );
+  findings.label = plan.label;
+  try {
+    const facts = await runSomewhere(operation, plan, member, findings);
+    findings.state = {
+      ...findings.state,
+      unrestorable: others,
+      ...stamped(setup.state, 'kept_verified', [plan.label]),
+    };
+    return [facts, `restore drill of backup ${plan.label} passed on ${findings.member}`];
+  } catch (error) {
+    const codes = [BACKUP_ERRORS.corrupt.code, BACKUP_ERRORS.recoveryFailed.code];
+    if (plan.to_end === true) codes.push(RESTORE_ERRORS.walMissing.code);
+    if (!codes.includes(featureProblem('backup', error).code)) throw error;
+    // Throws if the repository has gone away, which says nothing about the backup.
+    await watcher.inspect();
+    findings.state = { ...findings.state, unrestorable: [...others, plan.label] };
+    throw error;
+  }
 }
 
 /** Unless a member is named, tries each replica until one is usable and has room, and then the primary. */

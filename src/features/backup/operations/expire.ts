@@ -12,8 +12,10 @@ import { checkProgram, isAtLeast, runPgBackRest } from '../../repository/pgbackr
 import { changeState, type RepositoryState } from '../records.ts';
 import type { BackupListing, BackupPlan, BackupType, ExpireResult } from '../../repository/status.ts';
 import { effectiveType, expiryRefusal } from './choices.ts';
-import { expiringAfter, type ExpireRun, expiryRuns, historyKeptUntilMs, type RetentionFacts } from './retention.ts';
-import type { Operation, Service } from './start.ts';
+import { expiringAfter, expiringNow, expiryRuns, historyKeptUntilMs, type RetentionFacts } from './retention.ts';
+import { type Operation, runningJobs, type Service } from './start.ts';
+import { type ExpiryPlan, planDeletion, planExpiry } from '../keeping/expiry-plan.ts';
+import { storedIn, storeMarks, withDueMarks } from '../keeping/stored-marks.ts';
 
 export interface ExpireRequest {
   /** Expire this backup and those that depend on it. */
@@ -39,11 +41,14 @@ export async function expireOnRequest(operation: Operation, request: ExpireReque
 
 /** What a backup would expire, as of the last inspection. */
 export async function planBackup(service: Service, wanted: BackupType): Promise<BackupPlan> {
-  const { listing } = await service.watcher.latest();
+  const inspection = await service.watcher.latest();
+  const { listing } = inspection;
   const facts = await retentionFacts(service, listing);
   const type = service.setup.state.suspension === undefined ? effectiveType(wanted, listing.backups) : 'full';
-  const expires = expiringAfter(facts, type);
-  const spared = expiringAfter({ ...facts, restored: undefined }, type).filter((label) => !expires.includes(label));
+  const backups = withDueMarks(service, storedIn(inspection));
+  const expiring = (given: RetentionFacts) => planExpiry(backups, expiringAfter(given, type), given.nowMs).expires;
+  const expires = expiring(facts);
+  const spared = expiring({ ...facts, restored: undefined }).filter((label) => !expires.includes(label));
   return { type, expires, spared, ...holdOf(facts) };
 }
 
@@ -122,29 +127,56 @@ async function applyRetention(operation: Operation): Promise<readonly string[]> 
   }
 }
 
-async function retentionFacts({ setup: { context } }: Service, listing: BackupListing): Promise<RetentionFacts> {
-  const { backups, before_upgrade: earlier = [] } = listing;
+/** Leaves out the backups that the ordinary retention has already passed, so that it decides as if they were deleted. */
+export async function retentionFacts({ setup: { context } }: Service, listing: BackupListing): Promise<RetentionFacts> {
+  const backups = listing.backups.filter((backup) => backup.end_only !== true);
+  const earlier = (listing.before_upgrade ?? []).filter((backup) => backup.end_only !== true);
   const isUpgrading = earlier.length > 0 && (await context.keys.read('upgrade')) !== undefined;
   const { view } = context.cluster();
   const restored = view && lastRestore(view);
   return { settings: context.settings(), backups, earlier, isUpgrading, restored, nowMs: Date.now() };
 }
 
-/** Lists each backup's own WAL first. Throws KornakError if that fails, or if no good backup would remain. */
-async function runsFor(operation: Operation, label: string | undefined): Promise<readonly ExpireRun[]> {
-  const { listing } = await operation.watcher.recheck(({ backups }) => ownDirectoriesOf(backups), operation.deadline);
-  const refusal = expiryRefusal(listing.backups, label);
+/**
+ * Lists each backup's own WAL first, and stores the marks that are due. Throws KornakError if either fails, or if no good backup
+ * would remain.
+ */
+async function prepare(
+  operation: Operation,
+  { label, isDryRun }: ExpireRequest,
+): Promise<Pick<ExpiryPlan, 'expires' | 'runs'>> {
+  const inspection = await operation.watcher.recheck(({ backups }) => ownDirectoriesOf(backups), operation.deadline);
+  const refusal = expiryRefusal(inspection.listing.backups, label);
   if (refusal !== undefined) throw new KornakError(refusal);
-  return expiryRuns(await retentionFacts(operation, listing), label);
+  const [facts, stored] = [await retentionFacts(operation, inspection.listing), storedIn(inspection)];
+  const { nowMs } = facts;
+  const backups = withDueMarks(operation, stored, nowMs);
+  assertUndisturbed(operation.setup.context);
+  if (backups.every(({ keeping }) => keeping === undefined)) {
+    const runs = expiryRuns(facts, label);
+    return { runs, expires: runs.flatMap(({ set }) => set ?? []) };
+  }
+  const plan =
+    label === undefined ? planExpiry(backups, expiringNow(facts), nowMs) : planDeletion(backups, label, nowMs);
+  if (isDryRun === true) return { ...plan, runs: [] };
+  await storeMarks(operation, stored, plan.remaining);
+  return plan;
+}
+
+/** A request to keep a backup waits for a scheduled backup, whose expiry must not delete that one first. */
+function assertUndisturbed(context: BackupContext): void {
+  const cloning = cloningMember(context);
+  if (cloning !== undefined) throw new KornakError(BACKUP_ERRORS.busy({ detail: `clone on ${cloning}` }));
+  const keeping = runningJobs(context).find(({ kind }) => kind === 'keep');
+  if (keeping !== undefined) throw new KornakError(BACKUP_ERRORS.busy({ detail: operationText(keeping) }));
 }
 
 /** Returns the labels of the expired backups. */
 async function expire(operation: Operation, { label, isDryRun = false }: ExpireRequest): Promise<readonly string[]> {
   const { setup, watcher, task, deadline } = operation;
-  const runs = await runsFor(operation, label);
-  const labels = new Set(runs.flatMap(({ set }) => set ?? []));
-  const [repository, cloning] = [await setup.repository(), cloningMember(setup.context)];
-  if (cloning !== undefined) throw new KornakError(BACKUP_ERRORS.busy({ detail: `clone on ${cloning}` }));
+  const { runs, expires } = await prepare(operation, { label, isDryRun });
+  const labels = new Set(expires);
+  const repository = await setup.repository();
   task.progress({ phase: 'expiring old backups' });
   // It would expire nothing while the oldest kept backup has page errors. `expiryRefusal` has checked that a good one remains.
   const tolerance = isAtLeast(await checkProgram(repository, undefined, deadline), '2.60')

@@ -16,6 +16,8 @@ const KINDS = {
   backup: { field: 'last_attempt', passed: 'backup.finished', failed: 'backup.failed' },
   verify: { field: 'last_verify', passed: 'backup.verified', failed: 'backup.verify_failed' },
   drill: { field: 'last_drill', passed: 'backup.drill_passed', failed: 'backup.drill_failed' },
+  // Apart from the others, so that it cannot hide a failed drill of the latest backup.
+  'drill of a kept backup': { field: 'last_kept_drill', passed: 'backup.drill_passed', failed: 'backup.drill_failed' },
 } as const;
 
 /** `work` returns its result and a sentence for the event. An operation that an operator cancels is not recorded. */

@@ -1,8 +1,9 @@
-// Which backups the retention keeps. pgBackRest deletes the others, given a count or a number of days. Pure.
+// Which backups the ordinary retention keeps. pgBackRest deletes the others, given a count or a number of days. Pure.
 import { type BackupSettings, DEFAULT_FULL_BACKUPS } from '../../../config/features/backup.ts';
 import type { Restored } from '../../../core/model/restore.ts';
 import type { BackupEntry, BackupListing, BackupType } from '../../repository/status.ts';
 import { nextRun, type Schedule } from '../../schedule.ts';
+import { RETENTION_MAX } from '../../repository/pgbackrest/config.ts';
 
 type Dated = Pick<BackupEntry, 'label' | 'type' | 'started_at' | 'finished_at' | 'timeline'>;
 type Judged = Dated & Pick<BackupEntry, 'state'>;
@@ -26,11 +27,9 @@ export interface ExpireRun {
 
 const DAY_MS = 86_400_000;
 /** The clock of the replica that takes a scheduled backup may be behind the primary's. */
-const SKEW_MS = 300_000;
+export const SKEW_MS = 300_000;
 const BY_COUNT = '--repo1-retention-full-type=count';
-/** pgBackRest's maximum count. */
-const NO_RETENTION = [BY_COUNT, '--repo1-retention-full=9999999'];
-const NO_DIFF_RETENTION = '--reset-repo1-retention-diff';
+export const NO_RETENTION = [BY_COUNT, `--repo1-retention-full=${RETENTION_MAX}`];
 
 function fullsOf<Entry extends Dated>(backups: readonly Entry[]): readonly Entry[] {
   return backups.filter(({ type }) => type === 'full');
@@ -110,7 +109,8 @@ export function expiryRuns(facts: RetentionFacts, label: string | undefined): re
   const count = keptCount({ ...facts, backups: facts.backups.filter((backup) => backup.label !== label) });
   const isAlone = label !== undefined && facts.settings.retention.days !== undefined;
   const args = isAlone ? NO_RETENTION : [BY_COUNT, `--repo1-retention-full=${count}`];
-  return [{ set: label, args: historyKeptUntilMs(facts) === undefined ? args : [...args, NO_DIFF_RETENTION] }];
+  const diffs = historyKeptUntilMs(facts) === undefined ? facts.settings.retention.diff : undefined;
+  return [{ set: label, args: diffs === undefined ? args : [...args, `--repo1-retention-diff=${diffs}`] }];
 }
 
 /**
@@ -121,7 +121,7 @@ function runsKeepingEarlier(facts: RetentionFacts, label: string | undefined): r
   const fulls = fullsOf(facts.backups).map((backup) => backup.label);
   const surplus = label === undefined ? fulls.slice(0, -keptCount(facts)) : [label];
   const remaining = fullsOf(facts.earlier).length + fulls.filter((each) => !surplus.includes(each)).length;
-  const args = [...NO_RETENTION, NO_DIFF_RETENTION];
+  const args = NO_RETENTION;
   return [...surplus.map((set) => ({ set, args })), { args: [...args, `--repo1-retention-archive=${remaining}`] }];
 }
 
@@ -129,7 +129,11 @@ function runsKeepingEarlier(facts: RetentionFacts, label: string | undefined): r
 export function expiringAfter(before: RetentionFacts, type: BackupType): readonly string[] {
   const at = new Date(before.nowMs).toISOString();
   const added: Judged = { label: '', type, started_at: at, finished_at: at, timeline: Infinity, state: 'ok' };
-  const facts = { ...before, backups: [...before.backups, added] };
+  return expiringNow({ ...before, backups: [...before.backups, added] });
+}
+
+/** The labels of the backups that `expiryRuns` would delete. */
+export function expiringNow(facts: RetentionFacts): readonly string[] {
   const all: readonly Dated[] = keepsEarlier(facts) ? facts.backups : [...facts.earlier, ...facts.backups];
   const keepsDiffs = keepsEarlier(facts) || historyKeptUntilMs(facts) !== undefined;
   const diffs = (keepsDiffs ? undefined : facts.settings.retention.diff) ?? Infinity;

@@ -19,7 +19,7 @@ import { ensureDirectory, exists } from '../../../system/write-file.ts';
 import { CopyServer } from '../../copies/copy-server.ts';
 import { TablespaceAtRisk, unlockTablespaces } from '../../restore/copy/late-tablespaces.ts';
 import { parked } from '../../copies/places.ts';
-import { prepareCopy } from '../../restore/copy/prepare.ts';
+import { prepareCopy, serverOn } from '../../restore/copy/prepare.ts';
 import { assertCanServe, openWithLibraries, promote } from '../../restore/copy/promote.ts';
 import { ServerExited } from '../../restore/copy/recover.ts';
 import { failureIn, showsDamage, wasStopped } from '../../restore/copy/recovery-log.ts';
@@ -31,12 +31,18 @@ import type { Setup } from '../member/setup.ts';
 import { runAttached } from '../../repository/pgbackrest/run.ts';
 import type { DrillFacts } from '../../repository/status.ts';
 import type { Operation } from './start.ts';
+import type { RestoreRequest } from '../../restore/request.ts';
+import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
+import { withHint } from '../../../core/decide/problem-ruling.ts
+src/postgres/problems.ts';
 
 export interface DrillPlan {
   readonly label: string;
   readonly timeline: number;
   /** Replay ends with this segment. */
   readonly last_segment: string;
+  /** Set for a kept backup, which is recovered only to its end. */
+  readonly to_end?: boolean | undefined;
 }
 
 const AMCHECK_SINCE = 14;
@@ -62,7 +68,7 @@ export async function runDrill(operation: Operation, plan: DrillPlan): Promise<D
   const copy = new CopyServer(host, parked(host.dataDir, LABEL));
   const cancelTimer = deadline.clock.after(remainingMs(deadline), () => late.abort());
   try {
-    return await restoreAndCheck(operation, host, plan);
+    return await (plan.to_end === true ? restoreToEnd : restoreAndCheck)(operation, host, plan);
   } catch (error) {
     if (late.signal.aborted || isOver(deadline))
       throw new KornakError(
@@ -92,22 +98,36 @@ async function scratchHost(setup: Setup, plan: DrillPlan, signal: AbortSignal): 
   return { ...host, dataDir: join(dir, 'data'), drill: { dir, lastSegment: plan.last_segment } };
 }
 
-async function restoreAndCheck(operation: Operation, host: Host, plan: DrillPlan): Promise<DrillFacts> {
-  const { setup, task, deadline } = operation;
-  const startedAtMs = deadline.clock.bootMs();
-  const request = {
-    target: { kind: 'latest', value: '' },
-    repo: setup.name,
-    backup: plan.label,
-    timeline: plan.timeline,
-    inspect: true,
-  } as const;
+async function restoredCopy({ setup, task }: Operation, host: Host, wanted: RestoreRequest): Promise<CopyServer> {
+  const request = { ...wanted, repo: setup.name, inspect: true };
   let state: CopyState = { label: LABEL, request, tablespaces: [], missed: [] };
   const update = (change: Partial<CopyState>): Promise<void> => {
     state = { ...state, ...change };
     return Promise.resolve();
   };
-  const { server } = await prepareCopy(host, { state: () => state, update, progress: task.progress });
+  return (await prepareCopy(host, { state: () => state, update, progress: task.progress })).server;
+}
+
+/** Today's queries and collations say nothing about old data, so it only has to match its checksums and become consistent. */
+async function restoreToEnd(operation: Operation, host: Host, plan: DrillPlan): Promise<DrillFacts> {
+  const { clock } = operation.deadline;
+  const startedAtMs = clock.bootMs();
+  const outcome = await restoredCopy(operation, host, { target: { kind: 'backup', value: plan.label } }).then(
+    (server) => replayedUpTo(server, plan),
+    (error: unknown) => {
+      // A drill looks for the programs only after it has extracted the files.
+      if (!(error instanceof KornakError) || error.problem.code !== POSTGRES_ERRORS.programsMissing.code) throw error;
+      return { replayed_lsn: '0/0', last_commit_at: null, not_started: withHint(error.problem) };
+    },
+  );
+  return { restore_ms: Math.round(clock.bootMs() - startedAtMs), ...outcome, amcheck: 'skipped', queries: 0 };
+}
+
+async function restoreAndCheck(operation: Operation, host: Host, plan: DrillPlan): Promise<DrillFacts> {
+  const { setup, task, deadline } = operation;
+  const startedAtMs = deadline.clock.bootMs();
+  const target = { kind: 'latest', value: '' } as const;
+  const server = await restoredCopy(operation, host, { target, backup: plan.label, timeline: plan.timeline });
   const replayed = await replayedUpTo(server, plan);
   await assertCanServe(server);
   await promote(server, plan.timeline);
@@ -126,7 +146,8 @@ async function drillProblem(copy: CopyServer, { label }: DrillPlan, error: Korna
   const { dir } = copy;
   const { code, message } = error.problem;
   if (error instanceof ServerExited) {
-    const isConsistent = !(await exists(join(dir, 'backup_label'))) && !(await copy.control()).isInBackup;
+    const server = await serverOn(copy.host, LABEL);
+    const isConsistent = !(await exists(join(dir, 'backup_label'))) && !(await server.control()).isInBackup;
     return exitProblem(error.log, isConsistent) ?? error.problem;
   }
   if (code === RESTORE_ERRORS.targetNotReached.code) return BACKUP_ERRORS.replayFailed({ detail: message });

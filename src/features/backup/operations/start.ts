@@ -34,7 +34,7 @@ export interface Operation extends Service {
 
 export type Work = (operation: Operation) => Promise<unknown>;
 
-const JOB_KINDS = ['backup', 'verify', 'expire', 'drill'] as const;
+const JOB_KINDS = ['backup', 'verify', 'expire', 'keep', 'drill'] as const;
 export type JobKind = (typeof JOB_KINDS)[number];
 
 /** Who requests the runs that no operator has asked for. */

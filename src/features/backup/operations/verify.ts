@@ -6,6 +6,9 @@ import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import type { VerifyResult } from '../../repository/status.ts';
 import type { Operation } from './start.ts';
 import { recorded } from './recorded.ts';
+import { keepReasons } from '../../repository/marks.ts';
+import { allBackupsOf } from '../../repository/pgbackrest/info.ts';
+import { stamped } from '../records.ts';
 
 const NAMES_MAX = 100;
 const NAMES_SHOWN = 5;
@@ -45,7 +48,11 @@ export function verify(operation: Operation): Promise<VerifyResult> {
     task.progress({ phase: 'checking the archive for gaps' });
     // Files also count as invalid if the repository went away meanwhile. Then this throws, and nothing is marked.
     const after = await watcher.recheck(({ archived }) => [...archived.directories.keys()], deadline);
-    const labels = catalog.backups.map(({ label }) => label).filter((label) => !report.validBackups.has(label));
+    const kept = keepReasons(allBackupsOf(catalog), Date.now());
+    const checked = allBackupsOf(catalog).filter(
+      (backup) => catalog.backups.includes(backup) || kept.has(backup.label),
+    );
+    const labels = checked.map(({ label }) => label).filter((label) => !report.validBackups.has(label));
     const damaged = [...labels, ...report.damagedSegments];
     findings.state = { damaged };
     if (damaged.length > 0 || report.hasInvalidWal)
@@ -53,7 +60,8 @@ export function verify(operation: Operation): Promise<VerifyResult> {
     const coverage = coverageOf(after.catalog, { archivedLsn: after.archivedLsn });
     if (coverage.gaps.length > 0)
       throw new KornakError(BACKUP_ERRORS.walMissing({ detail: gapsToText(coverage.gaps) }));
-    const result = { backups: catalog.backups.length, wal_segments: report.segments };
+    findings.state = { damaged, ...stamped(setup.state, 'kept_verified', [...report.validBackups]) };
+    const result = { backups: checked.length, wal_segments: report.segments };
     return [result, `verified ${result.backups} backups and ${result.wal_segments} WAL segments`];
   });
 }

@@ -19,6 +19,7 @@ import type { Backups, Issue, Proxy, Reports, TimelineEntry } from '../protocol.
 import { sharedAddresses } from '../shared-addresses.ts';
 import type { DashboardSource } from '../source.ts';
 import { shownAvailability } from './availability.ts';
+import { lastUntil, reasonsText } from '../../repository/marks.ts';
 
 /** Resolves to undefined if the feature is not configured. */
 type Reader<Name extends keyof Reports> = (
@@ -161,18 +162,45 @@ function repositoryOf(status: BackupStatus, events: readonly TimelineEntry[], no
     repository: listing?.repository ?? status.location ?? '',
     ranges: (listing?.restorable ?? []).map(({ from, to }) => ({ from: Date.parse(from), to: Date.parse(to) })),
     gaps: listing === null ? [] : gapsOf(listing, now),
-    backups: (listing?.backups ?? []).map((backup) => ({
-      from: Date.parse(backup.started_at),
-      to: Date.parse(backup.finished_at),
-      label: backup.label,
-      type: backup.type,
-      state: backup.state,
-      databaseBytes: backup.database_bytes,
-      storedBytes: backup.repository_bytes,
-    })),
+    ...keptOf(listing),
+    backups: (listing?.backups ?? [])
+      .filter((backup) => backup.end_only !== true)
+      .map((backup) => ({
+        from: Date.parse(backup.started_at),
+        to: Date.parse(backup.finished_at),
+        label: backup.label,
+        type: backup.type,
+        state: backup.state,
+        databaseBytes: backup.database_bytes,
+        storedBytes: backup.repository_bytes,
+      })),
     drills: withEarlierDrills(drills.map(drillOf), events),
     problems: problems.map(({ code, message, hint }) => ({ code, message: masked(message), hint })),
   };
+}
+
+function keptOf(listing: BackupListing | null): Pick<Backups, 'kept'> {
+  const all = [
+    ...(listing?.before_upgrade ?? []).map((it) => ({ ...it, state: it.is_damaged ? 'damaged' : 'ok' })),
+    ...(listing?.backups ?? []).map((it) => ({ ...it, postgresql_version: undefined })),
+  ];
+  const kept = all.flatMap(({ kept: reasons, ...it }) =>
+    reasons === undefined
+      ? []
+      : {
+          label: it.label,
+          finishedAt: Date.parse(it.finished_at),
+          // A kept backup is restored on its own timeline.
+          state: it.state === 'other_timeline' ? 'ok' : it.state,
+          reasons: reasonsText(reasons),
+          until: Date.parse(lastUntil(reasons) ?? '') || undefined,
+          verifiedAt: Date.parse(it.verified_at ?? '') || undefined,
+          storedBytes: it.repository_bytes,
+          isEndOnly: it.end_only === true,
+          version: it.postgresql_version,
+        },
+  );
+  return kept.length === 0 ? {} : { kept };
 }
 
 /** The archive knows a gap by its WAL segments. In time, it lasts from the end of one range to the start of the next. */

@@ -60,6 +60,23 @@ export const BACKUP_CONDITIONS = {
       status.last_backup === null ? undefined : tooOld(status, snapshot, OVERDUE_MS),
     ),
   },
+  kept_backup_lost: {
+    ...BACKUP,
+    title: 'kept backup lost',
+    severity: 'critical',
+    heldWith: 'backup_too_old',
+    detect: ofBackups((status) => (status.listing === null ? undefined : reported(status, BACKUP_ERRORS.keptLost))),
+  },
+  kept_backup_at_risk: {
+    ...BACKUP,
+    title: 'kept backup at risk',
+    severity: 'warning',
+    heldWith: 'backup_too_old',
+    detect: ofBackups((status) => {
+      const { olderAgent, marksUnreadable, keptUntested } = BACKUP_ERRORS;
+      return status.listing === null ? undefined : reported(status, olderAgent, marksUnreadable, keptUntested);
+    }),
+  },
   repository_failing: {
     ...BACKUP,
     title: 'backup repository failing',

@@ -9,7 +9,13 @@ import type { HistoryStore } from '../store/store.ts';
 import { KEPT_MS, MINUTE_MS } from '../tiers.ts';
 
 /** A switchover is marked from its events, like a failover. */
-const UNMARKED: readonly string[] = ['switchover', 'inspect', 'expire', 'remote restore'] satisfies OperationKind[];
+const UNMARKED: readonly string[] = [
+  'switchover',
+  'inspect',
+  'expire',
+  'keep',
+  'remote restore',
+] satisfies OperationKind[];
 /** The events of a leader change reach etcd after the leader key does. */
 const EVENTS_MS = 2 * MINUTE_MS;
 

@@ -3,7 +3,7 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { atMost, type Deadline, isOver, pause } from '../../../system/deadline.ts';
 import type { Contents } from '../coverage.ts';
-import { type Backup, infoFromJson, type StanzaInfo } from './info.ts';
+import { allBackupsOf, type Backup, infoFromJson, type StanzaInfo } from './info.ts';
 import type { Repository } from './repository.ts';
 import { type PgBackRestRun, runPgBackRest } from './run.ts';
 import { NOT_RETRIED, SILENCE, THROTTLED } from './failure.ts';
@@ -65,7 +65,7 @@ export async function readBackup(repository: Repository, label: string, deadline
     throw new KornakError(BACKUP_ERRORS.corrupt({ detail: `the manifest of backup ${label} cannot be read` }));
   }
   const info = infoFromJson(text, repository);
-  const [backup] = [info, ...(info.earlier ?? [])].flatMap(({ backups }) => backups);
+  const [backup] = allBackupsOf(info);
   if (backup === undefined) throw new KornakError(BACKUP_ERRORS.unknownBackup({ label }));
   return backup;
 }
@@ -75,5 +75,10 @@ export async function readContents(repository: Repository, deadline: Deadline): 
   const info = await readInfo(repository, deadline);
   const text = await query(repository, { command: 'repo-ls', args: [`backup/${repository.stanza}`], deadline });
   const present = new Set(text.split('\n'));
-  return { ...info, deleted: info.backups.map(({ label }) => label).filter((label) => !present.has(label)) };
+  return {
+    ...info,
+    deleted: allBackupsOf(info)
+      .map(({ label }) => label)
+      .filter((label) => !present.has(label)),
+  };
 }

@@ -1,5 +1,5 @@
 // Renders the pgBackRest configuration. Pure.
-import { type BackupSettings, DEFAULT_FULL_BACKUPS } from '../../../config/features/backup.ts';
+import type { BackupSettings } from '../../../config/features/backup.ts';
 import type { Options } from './storage.ts';
 
 export interface ConfigInput {
@@ -16,6 +16,8 @@ export interface ConfigInput {
   };
 }
 
+/** pgBackRest's maximum count. */
+export const RETENTION_MAX = 9_999_999;
 const BANNER = '# Written by kornak: do not edit. Change kornak.backup with "kornakctl edit-config".';
 
 export function stanzaOf(settings: BackupSettings, scope: string): string {
@@ -34,13 +36,12 @@ function section(name: string, options: Options): readonly string[] {
 
 /** The text of pgbackrest.conf. It has no secrets. */
 export function configText({ settings, stanza, dir, server }: ConfigInput, storage: Options): string {
-  const { retention, queueMaxBytes } = settings;
+  const { queueMaxBytes } = settings;
   const global = {
     ...ofRepository(storage),
     'repo1-bundle': 'y',
-    'repo1-retention-full-type': retention.days === undefined ? 'count' : 'time',
-    'repo1-retention-full': retention.days ?? retention.full ?? DEFAULT_FULL_BACKUPS,
-    'repo1-retention-diff': retention.diff,
+    // pgBackRest knows nothing of kept backups, so an `expire` by hand must delete none. Kornak passes the retention as arguments.
+    'repo1-retention-full': RETENTION_MAX,
     // Only Kornak knows whether a restore is reading the repository.
     'expire-auto': 'n',
     'compress-type': settings.compression,

@@ -5,11 +5,11 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import type { BackupType } from '../status.ts';
 import { problemFromOutput } from './failure.ts';
 import type { Repository } from './repository.ts';
+import { keepingFromText, type Marked, MARKS_ANNOTATION } from '../marks.ts';
 
 export const SETTINGS_ANNOTATION = 'kornak-settings';
 
-export interface Backup {
-  readonly label: string;
+export interface Backup extends Marked {
   readonly type: BackupType;
   /** The backups whose files it needs. */
   readonly references: readonly string[];
@@ -48,6 +48,11 @@ export interface StanzaInfo {
   readonly successorId?: string;
 }
 
+/** Those of all its databases, oldest first. */
+export function allBackupsOf(stanza: StanzaInfo): readonly Backup[] {
+  return [...(stanza.earlier ?? []), stanza].flatMap(({ backups }) => backups);
+}
+
 interface Range<Value> {
   readonly start: Value;
   readonly stop: Value;
@@ -56,6 +61,7 @@ interface Range<Value> {
 interface BackupJson {
   readonly label: string;
   readonly type: BackupType;
+  readonly prior?: string | null;
   readonly reference: readonly string[] | null;
   readonly database: { readonly id: number };
   readonly timestamp: Range<number>;
@@ -116,6 +122,8 @@ function backupFromJson(json: BackupJson): readonly Backup[] {
     {
       label,
       type,
+      prior: json.prior ?? undefined,
+      keeping: keepingFromText(json.annotation?.[MARKS_ANNOTATION]),
       references: json.reference ?? [],
       startedAtMs: timestamp.start * 1000,
       finishedAtMs: timestamp.stop * 1000,

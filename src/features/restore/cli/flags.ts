@@ -65,15 +65,16 @@ export function requestOf(flags: RestoreFlags, now: Date, localZone: string): Re
     ['xid', toXid?.trim()],
     ['latest', latest === true ? '' : undefined],
   ];
-  const [target, second] = given.filter(([, value]) => value !== undefined);
+  const end = flags.backup === undefined ? undefined : (['backup', flags.backup] as const);
+  const [target = end, second] = given.filter(([, value]) => value !== undefined);
   if (target === undefined || second !== undefined)
-    throw usageError('give exactly one of --to-time, --to-lsn, --to-name, --to-xid and --latest');
+    throw usageError('give exactly one of --to-time, --to-lsn, --to-name, --to-xid and --latest, or only --backup');
   const [kind, value = ''] = target;
   return checkedRequest({
     target: { kind, value: kind === 'time' ? parseTypedTime(value, now, localZone) : value },
     exclusive: flags.exclusive,
     timeline: numberOf(flags.timeline),
-    backup: flags.backup,
+    backup: target === end ? undefined : flags.backup,
     repo: flags.repo,
     repo_time: flags.repoTime && parseTypedTime(flags.repoTime, now, localZone),
     from_cluster: flags.fromCluster,

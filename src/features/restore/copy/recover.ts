@@ -123,10 +123,18 @@ async function prepareStart({ dir, host }: CopyServer, { target }: Recovery): Pr
 }
 
 function recoveryParameters({ target: { kind, value }, isExclusive, timeline, restoreCommand }: Recovery): Parameters {
+  const fetching = { restore_command: withMaskedSegments(restoreCommand), wal_retrieve_retry_interval: '1s' };
+  // PostgreSQL refuses the number of a timeline whose history file has expired.
+  if (kind === 'backup')
+    return {
+      ...fetching,
+      recovery_target_timeline: 'current',
+      recovery_target: 'immediate',
+      recovery_target_action: 'pause',
+    };
   return {
-    restore_command: withMaskedSegments(restoreCommand),
+    ...fetching,
     recovery_target_timeline: String(timeline),
-    wal_retrieve_retry_interval: '1s',
     ...(kind !== 'latest' && {
       [`recovery_target_${kind}`]: kind === 'time' ? value.replace('T', ' ').replace('Z', '+00') : value,
       recovery_target_inclusive: isExclusive ? 'off' : 'on',

@@ -2,14 +2,14 @@
 import type { HistoryEntry } from '../../../core/model/cluster.ts';
 import type { Lsn } from '../../../core/model/lsn.ts';
 import { timelineOf } from '../../repository/archive-index.ts';
+import type { Marked } from '../../repository/marks.ts';
 
 export interface Tablespace {
   readonly oid: string;
   readonly path: string;
 }
 
-export interface CatalogBackup {
-  readonly label: string;
+export interface CatalogBackup extends Marked {
   /** With two repositories: the description of the one that has it. */
   readonly source?: string;
   readonly timeline: number;

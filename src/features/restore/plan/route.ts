@@ -8,6 +8,7 @@ import { directoryOf, timelineOf } from '../../repository/archive-index.ts';
 import { WalPath } from '../../repository/coverage.ts';
 import { type Target, targetText, utcText } from '../request.ts';
 import type { Catalog, CatalogBackup } from './catalog.ts';
+import { isCalled, isEndOnly } from '../../repository/marks.ts';
 
 export interface RouteWish {
   readonly target: Target;
@@ -35,12 +36,26 @@ export interface Route {
  * older backups follow. Throws Refusal if the target is certainly out of reach.
  */
 export function routesTo(catalog: Catalog, wish: RouteWish): readonly [Route, ...Route[]] {
+  if (wish.target.kind === 'backup') return [routeToEnd(catalog, wish.target)];
   const all = newestFirst(catalog, wish);
   const [first, ...rest] = withoutPageErrors(catalog, wish);
   if (first === undefined) return all;
   const reachesMore = ({ backup, endLsn }: Route): boolean =>
     backup.startLsn < first.backup.startLsn || endLsn > first.endLsn;
   return [first, ...rest, ...all.filter((route) => route.backup.hasPageErrors === true && reachesMore(route))];
+}
+
+/** Needs only the backup's own WAL, and no history file. */
+function routeToEnd(catalog: Catalog, target: Target): Route {
+  const backup = catalog.backups.findLast((each) => isCalled(each, target.value));
+  if (backup === undefined) throw noBackup(`none is named ${target.value}`);
+  const path = new WalPath({ timeline: backup.timeline, history: [] }, catalog.segmentBytes);
+  const [start, last] = [path.numberAt(backup.startLsn), path.numberAt(backup.stopLsn - 1n)];
+  const [end, lastSegment] = [endOfWal(catalog, path, start, last + 1), path.nameOf(last)];
+  const lastStoredMs = catalog.segments.get(lastSegment) ?? 0;
+  const route = { backup, firstSegment: path.nameOf(start), lastSegment, lastStoredMs, endLsn: path.startOf(end) };
+  if (end <= last) throw missing({ ...route, gap: path.nameOf(end) }, target);
+  return { ...route, gap: undefined };
 }
 
 function withoutPageErrors(catalog: Catalog, wish: RouteWish): readonly Route[] {
@@ -75,14 +90,16 @@ function usableBackups(
   history: readonly HistoryEntry[],
 ): readonly [CatalogBackup, ...CatalogBackup[]] {
   if (backups.length === 0) throw noBackup('the repository has none yet');
-  const named = backups.filter((backup) => (label === undefined ? backup.isDamaged !== true : backup.label === label));
+  const named = backups.filter((backup) => (label === undefined ? backup.isDamaged !== true : isCalled(backup, label)));
   if (named.length === 0)
     throw noBackup(label === undefined ? 'the repository has none that is intact' : `none is named ${label}`);
-  const [first, ...rest] = named.filter(
+  const onPath = named.filter(
     (backup) =>
       backup.timeline === timeline ||
       history.some((end) => end.timeline === backup.timeline && backup.stopLsn <= end.lsn),
   );
+  // Trying years of backups whose later WAL has expired would take days.
+  const [first, ...rest] = onPath.every(isEndOnly) ? onPath.slice(-1) : onPath.filter((each) => !isEndOnly(each));
   if (first !== undefined) return [first, ...rest];
   if (timeline === 1 || histories.has(timeline)) throw noBackup(`none belongs to the history of timeline ${timeline}`);
   const values = {
@@ -145,6 +162,7 @@ export function firstUnchecked(
   { catalog, timeline, route }: { readonly catalog: Catalog; readonly timeline: number; readonly route: Route },
   { kind, value }: Target,
 ): string | undefined {
+  if (kind === 'backup') return undefined;
   const path = pathOf(catalog, timeline);
   const targetMs = kind === 'time' ? Date.parse(value) : Infinity;
   const last = path.numberAt(kind === 'lsn' ? (lsnFromText(value) ?? 0n) : route.endLsn);

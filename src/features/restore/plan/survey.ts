@@ -17,6 +17,7 @@ import { type Catalog, newestTimeline, type Tablespace } from './catalog.ts';
 import { type Route, routesTo, type RouteWish } from './route.ts';
 import { type Discarded, discardedAt } from './timelines.ts';
 import { assertFits } from './space.ts';
+import { isCalled } from '../../repository/marks.ts';
 
 export interface Survey {
   /** This cluster. */
@@ -51,10 +52,11 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   const { view } = await dcs.read(scope);
   const origin = cluster === scope ? view : (await dcs.read(cluster)).view;
   const source = await openSource(host, request, origin);
-  const wal = await readWal(host, source, origin, request.timeline);
+  const wal = await readWal(host, source, origin, request);
   const { catalog, timeline, primary } = wal;
   if (request.inspect !== true) await assertSparesKept(host, view, catalog.systemId);
-  await assertVersion(host, view, catalog, request);
+  // A drill can check the files of a backup even without the programs for it.
+  if (host.drill === undefined) await assertVersion(host, view, catalog, request);
   const isOwn = isOwnBackup(view, catalog);
   if (!isOwn) assertOwnBackup(catalog, view, request, scope);
   // A copy keeps the system identifier, so neither pgBackRest nor Kornak can tell a rehearsal from the loss of the original.
@@ -138,8 +140,9 @@ async function openSource(host: Host, request: RestoreRequest, origin: ClusterVi
 }
 
 /** The default timeline is that of the running primary, or else the newest one that the archive or this member has. */
-async function readWal(host: Host, source: BackupSource, origin: ClusterView, wanted: number | undefined) {
+async function readWal(host: Host, source: BackupSource, origin: ClusterView, request: RestoreRequest) {
   const newest = await source.catalog();
+  const wanted = requestedTimeline(newest, request);
   const localWalDir = await walDirectoryOf(host, newest.systemId);
   const withLocal = (stored: Catalog): Promise<Catalog> =>
     localWalDir === undefined
@@ -152,6 +155,10 @@ async function readWal(host: Host, source: BackupSource, origin: ClusterView, wa
   const catalog = stored === newest ? all : await withLocal(stored);
   const primary = leader?.data.timeline === timeline ? leader : undefined;
   return { catalog, archived: stored.segments, localWalDir, timeline, primary };
+}
+
+function requestedTimeline({ backups }: Catalog, { target, timeline }: RestoreRequest): number | undefined {
+  return target.kind === 'backup' ? backups.findLast((each) => isCalled(each, target.value))?.timeline : timeline;
 }
 
 function isCompleteFor({ unlisted, histories }: Catalog, timeline: number): boolean {

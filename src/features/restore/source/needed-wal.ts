@@ -10,7 +10,8 @@ import { type Archive, listEach, ListingFailure, newestTimelineIn } from '../../
 import type { ArchiveEntries, Backup, StanzaInfo } from '../../repository/pgbackrest/info.ts';
 import type { BackupListing } from '../../repository/status.ts';
 import { isBefore } from '../plan/route.ts';
-import type { RestoreRequest, Target } from '../request.ts';
+import { namedBackup, type RestoreRequest, type Target } from '../request.ts';
+import { isCalled } from '../../repository/marks.ts';
 
 export interface WalReading extends StanzaInfo {
   /** History files and the listed segments by name, with the time at which each was stored. */
@@ -84,9 +85,10 @@ export class NeededWal {
 
   /** The newest sound backup that certainly precedes the target. The restore starts from no older one. */
   #startOn(path: WalPath): Backup | undefined {
-    const { target = LATEST, backup: named, known } = this.#need;
+    const { target = LATEST, known } = this.#need;
+    const named = namedBackup(this.#need);
     const { backups } = this.#info;
-    if (named !== undefined) return backups.find(({ label }) => label === named);
+    if (named !== undefined) return backups.find((backup) => isCalled(backup, named));
     const damaged = new Set(known?.backups.filter(({ state }) => state === 'damaged').map(({ label }) => label));
     return backups
       .filter((backup) => path.includes(backup) && !backup.hasPageErrors && !damaged.has(backup.label))
@@ -112,7 +114,8 @@ export class NeededWal {
   /** Lists from the backup towards the target. The plan names what stays unlisted, whatever the reason. */
   async #checkForGaps(path: WalPath, start: string, deadline: Deadline): Promise<void> {
     const { kind, value } = this.#need.target ?? LATEST;
-    const last = kind === 'lsn' ? path.numberAt(lsnFromText(value) ?? 0n) + 1 : Number.MAX_SAFE_INTEGER;
+    const stop = kind === 'backup' ? this.#startOn(path)?.stopLsn : lsnFromText(value);
+    const last = ['lsn', 'backup'].includes(kind) ? path.numberAt(stop ?? 0n) + 1 : Number.MAX_SAFE_INTEGER;
     const targetMs = kind === 'time' ? Date.parse(value) : Infinity;
     const range = this.#directories.filter((name) => name >= start && (path.spanIn(name)?.first ?? Infinity) <= last);
     const limit = atMost(deadline, CHECK.ms);

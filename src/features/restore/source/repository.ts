@@ -25,12 +25,20 @@ import { spoolIn } from '../../copies/places.ts';
 import { BULK_MS, type Host, within } from '../../copies/host.ts';
 import { archiveMovesFor } from '../archive-move.ts';
 import type { Catalog } from '../plan/catalog.ts';
-import type { RestoreRequest } from '../request.ts';
+import { namedBackup, type RestoreRequest } from '../request.ts';
 import { NeededWal, type WalReading } from './needed-wal.ts';
 import { restoreCommandFor, restoreFiles } from './pgbackrest.ts';
 import { settingsFor } from '../../repository/settings.ts';
 import type { BackupSource } from './source.ts';
-import { type Chain, chainScript, chooseSystem, combinedSource, withTimelinesOf } from './two-repositories.ts';
+import {
+  assertOneBackup,
+  type Chain,
+  chainScript,
+  chooseSystem,
+  combinedSource,
+  withTimelinesOf,
+} from './two-repositories.ts';
+import { isCalled, isEndOnly } from '../../repository/marks.ts';
 
 const READ_MS = 50_000;
 const STATUS_MS = 2_000;
@@ -110,6 +118,10 @@ async function eitherSource(
 ): Promise<BackupSource> {
   const probes = await Promise.all(all.map((each) => probe(host, each, request)));
   const readable = probes.filter((each) => 'source' in each);
+  assertOneBackup(
+    readable.map(({ database }) => database),
+    namedBackup(request),
+  );
   const systemId = chooseSystem(
     readable.map(({ database }) => database),
     clusterId,
@@ -246,10 +258,13 @@ async function openArchive(
   return { wal: new NeededWal(archive, info, root, need), status };
 }
 
-/** Each `stanza-upgrade` begins another database in the stanza. Only a label or a time can lead to an earlier one. */
-export function databaseFor(current: StanzaInfo, { backup, target }: Partial<RestoreRequest>): StanzaInfo {
-  const fits = ({ label, finishedAtMs }: Backup): boolean =>
-    backup === undefined ? target?.kind === 'time' && finishedAtMs <= Date.parse(target.value) : label === backup;
+/** Each `stanza-upgrade` begins another database in the stanza. Only a label, a name or a time can lead to an earlier one. */
+export function databaseFor(current: StanzaInfo, request: Partial<RestoreRequest>): StanzaInfo {
+  const [{ target }, named] = [request, namedBackup(request)];
+  const fits = (backup: Backup): boolean =>
+    named === undefined
+      ? target?.kind === 'time' && backup.finishedAtMs <= Date.parse(target.value) && !isEndOnly(backup)
+      : isCalled(backup, named);
   return [...(current.earlier ?? []), current].findLast(({ backups }) => backups.some(fits)) ?? current;
 }
 

@@ -3,8 +3,9 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Backup, StanzaInfo } from '../../repository/pgbackrest/info.ts';
 import type { Catalog, CatalogBackup } from '../plan/catalog.ts';
-import type { RestoreRequest } from '../request.ts';
+import { namedBackup, type RestoreRequest, usageError } from '../request.ts';
 import type { BackupSource } from './source.ts';
+import { isCalled } from '../../repository/marks.ts';
 
 /** Stores the commands as a script, and returns the command that runs it. */
 export type Chain = (commands: readonly string[]) => Promise<string>;
@@ -40,15 +41,26 @@ export function mergeCatalogs(one: Catalog, other: Catalog): Catalog {
   };
 }
 
+/** Each repository has its own names, so one name can stand for two moments. */
+export function assertOneBackup(databases: readonly StanzaInfo[], name: string | undefined): void {
+  const found = databases.flatMap(({ backups }) => backups).filter((backup) => isCalled(backup, name));
+  const labels = [...new Set(found.map(({ label }) => label))];
+  if (labels.length > 1)
+    throw usageError(
+      `both repositories have a backup named "${name}" (${labels.join(' and ')}); choose one with --repo`,
+    );
+}
+
 /** The system identifier to restore. They differ if one repository missed an upgrade, or is another cluster's. */
 export function chooseSystem(
   databases: readonly StanzaInfo[],
   clusterId: string | undefined,
-  { backup, target }: Partial<RestoreRequest>,
+  request: Partial<RestoreRequest>,
 ): string | undefined {
+  const { target } = request;
   const ids = [...new Set(databases.map(({ systemId }) => systemId))];
   if (ids.length <= 1) return ids[0];
-  const named = databases.find(({ backups }) => backups.some(({ label }) => label === backup));
+  const named = databases.find(({ backups }) => backups.some((each) => isCalled(each, namedBackup(request))));
   const own = databases.filter(({ systemId, successorId = systemId }) =>
     [systemId, successorId].includes(clusterId ?? ''),
   );

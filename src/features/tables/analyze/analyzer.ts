@@ -21,6 +21,7 @@ const UNAFFECTED: ReadonlySet<string> = new Set<OperationKind>([
   'backup',
   'verify',
   'expire',
+  'keep',
   'drill',
   'dump',
   'import',

@@ -1,0 +1,36 @@
+// Reads the version of a Kornak package file.
+import { readFile } from 'node:fs/promises';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { shellCommand } from '../../system/shell-quote.ts';
+import { accessing } from '../cluster-file/accessing.ts';
+import type { Host } from '../cluster-file/cluster-spec.ts';
+import { KORNAK_PACKAGE } from '../render/host-setup.ts';
+import { type Observer, outputOf } from './observe.ts';
+
+export interface PackageFile {
+  readonly path: string;
+  readonly version: string;
+  readonly architecture: string;
+}
+
+const READ_MS = 60_000;
+/** A package is an ar archive. Its second member has the control fields, and that member's header has its size. */
+const CONTROL = { sizeAt: 120, sizeEnd: 130, start: 132 };
+
+/** `host` decodes the start of the file, because this machine may have no dpkg. */
+export async function readPackageFile(
+  path: string,
+  host: Host,
+  context: Pick<Observer, 'shellFor'>,
+): Promise<PackageFile> {
+  const bytes = await accessing(path, () => readFile(path));
+  const size = Number(bytes.toString('latin1', CONTROL.sizeAt, CONTROL.sizeEnd));
+  const head = bytes.toString('base64', 0, CONTROL.start + size + 1);
+  const show = shellCommand('dpkg-deb', '--showformat=${Package} ${Version} ${Architecture}', '--show');
+  const command = `file=$(mktemp); printf %s '${head}' | base64 -d >"$file"; ${show} "$file" || :; rm "$file"`;
+  const [name, version = '', architecture = ''] = (await outputOf(host, command, context, READ_MS)).split(' ');
+  if (name !== KORNAK_PACKAGE)
+    throw new Refusal(SETUP_ERRORS.badPackageFile({ path, reason: 'it is not a Debian package of Kornak' }));
+  return { path, version, architecture };
+}
