@@ -4,17 +4,14 @@ import { readFacts } from '../../client/planned-work/facts.ts';
 import { readDiagnosis } from '../../client/planned-work/findings.ts';
 import { tryRead } from '../../client/read-cluster.ts';
 import { updatingNode } from '../../core/operations/host-update.ts';
-import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { UPDATE_PATHS } from '../../system/pending-updates.ts';
-import { Refusal } from '../../system/refusal.ts';
 import { shellFile } from '../../system/shell-file.ts';
-import { shellCommand } from '../../system/shell-quote.ts';
 import type { ApplyContext } from '../apply/step-runner.ts';
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { membersScript, parseMembers } from '../observe/etcd-members.ts';
 import { linesOf, parseSections, sectionsScript } from '../observe/host-facts.ts';
 import { column, nodeClient, primarySql, type Servers, serversOf } from '../observe/node-access.ts';
-import { accessProblem, answerOf, firstAnswer, outputOf } from '../observe/observe.ts';
+import { answerOf, firstAnswer, outputOf } from '../observe/observe.ts';
 import { tryCall, valueOf } from '../remote/call-host.ts';
 import { defineCall } from '../remote/call.ts';
 import { script } from '../remote/script.ts';
@@ -40,7 +37,6 @@ export type UpdateContext = Pick<ApplyContext, 'spec' | 'fixed' | 'shellFor'>;
 /** An empty file on each host that an update has yet to reboot. The reboot itself removes it. */
 export const REBOOT_DUE = '/run/kornak-setup.reboot';
 
-const READ_MS = 60_000;
 const APT_MS = 1_200_000;
 
 /** A replica is behind if commits would wait long for it. Its replay does not matter until a switchover, which waits for that. */

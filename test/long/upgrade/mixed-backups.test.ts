@@ -29,3 +29,20 @@ test
     await expectWorkOnReplica();
   },
 );
+
+test.skipIf(!HAS_PGBACKREST || !historyHasRelease('0.8.0'))(
+  'no backup can be kept while a member would delete it',
+  { timeout: BUILD_TIMEOUT_MS + 300_000 },
+  async () => {
+    const release = kornakAt(await buildRelease('0.8.0'));
+    const cluster = await shopCluster({ product: (name) => (name === 'a' ? release : undefined) });
+    cluster.startAll();
+    await backupsReady(await cluster.healthy());
+    const b = cluster.member('b');
+    expect(await backupJson(b, 'create', '--keep', 'audit')).toMatchObject({ code: 'KN0153' });
+    const edit = await b.ctl('edit-config', '--force', '--set', 'kornak.backup.retention.monthly=12');
+    expect(edit.stderr).toContain('would delete kept backups');
+    const body = { kornak: { backup: { second: { retention: { yearly: 7 } } } } };
+    expect(await b.api('/config', { method: 'PATCH', body })).toMatchObject({ status: 400 });
+  },
+);

@@ -26,7 +26,7 @@ for word; do
   [ -f "$dir/on-$word" ] && { echo "$*" >>"$dir/calls"; . "$dir/on-$word"; exit; }
 done`;
 
-function memoryKeys(): Partial<FeatureKeys> {
+export function memoryKeys(): Partial<FeatureKeys> {
   const values = new Map<string, JsonRecord | undefined>();
   return {
     get(key) {

@@ -193,7 +193,7 @@ describe('expiry', () => {
     expect(queued.record().is_queued).toBe(true);
     pg1.on('go', '');
     await automatic;
-    await pg1.rig.clock.advance(1_000);
+    await pg1.rig.advance(1_200);
     expect(await queued.result).toMatchObject({ ok: true });
   });
 

@@ -33,8 +33,7 @@ import type { DrillFacts } from '../../repository/status.ts';
 import type { Operation } from './start.ts';
 import type { RestoreRequest } from '../../restore/request.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
-import { withHint } from '../../../core/decide/problem-ruling.ts
-src/postgres/problems.ts';
+import { withHint } from '../../../postgres/problems.ts';
 
 export interface DrillPlan {
   readonly label: string;

@@ -56,7 +56,7 @@ function numberOf(text: string | undefined): number | undefined {
   return text === undefined ? undefined : Number(text);
 }
 
-export function requestOf(flags: RestoreFlags, now: Date, localZone: string): RestoreRequest {
+function typedTarget(flags: RestoreFlags): Target {
   const { toTime, toLsn, toName, toXid, latest } = flags;
   const given: readonly (readonly [Target['kind'], string | undefined])[] = [
     ['time', toTime],
@@ -70,11 +70,16 @@ export function requestOf(flags: RestoreFlags, now: Date, localZone: string): Re
   if (target === undefined || second !== undefined)
     throw usageError('give exactly one of --to-time, --to-lsn, --to-name, --to-xid and --latest, or only --backup');
   const [kind, value = ''] = target;
+  return { kind, value };
+}
+
+export function requestOf(flags: RestoreFlags, now: Date, localZone: string): RestoreRequest {
+  const { kind, value } = typedTarget(flags);
   return checkedRequest({
     target: { kind, value: kind === 'time' ? parseTypedTime(value, now, localZone) : value },
     exclusive: flags.exclusive,
     timeline: numberOf(flags.timeline),
-    backup: target === end ? undefined : flags.backup,
+    backup: kind === 'backup' ? undefined : flags.backup,
     repo: flags.repo,
     repo_time: flags.repoTime && parseTypedTime(flags.repoTime, now, localZone),
     from_cluster: flags.fromCluster,

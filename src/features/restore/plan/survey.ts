@@ -54,9 +54,7 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   const source = await openSource(host, request, origin);
   const wal = await readWal(host, source, origin, request);
   const { catalog, timeline, primary } = wal;
-  if (request.inspect !== true) await assertSparesKept(host, view, catalog.systemId);
-  // A drill can check the files of a backup even without the programs for it.
-  if (host.drill === undefined) await assertVersion(host, view, catalog, request);
+  await assertVersionFits(host, view, catalog, request);
   const isOwn = isOwnBackup(view, catalog);
   if (!isOwn) assertOwnBackup(catalog, view, request, scope);
   // A copy keeps the system identifier, so neither pgBackRest nor Kornak can tell a rehearsal from the loss of the original.
@@ -73,6 +71,17 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   const copy = { route, tablespaces, spaceWarning };
   const hasFallback = others.length > 0;
   return { ...wal, ...copy, view, origin, source, hasFallback, takesOverArchive, isSeparate, discarded };
+}
+
+async function assertVersionFits(
+  host: Host,
+  view: ClusterView,
+  catalog: Catalog,
+  request: RestoreRequest,
+): Promise<void> {
+  if (request.inspect !== true) await assertSparesKept(host, view, catalog.systemId);
+  // A drill can check the files of a backup even without the programs for it.
+  if (host.drill === undefined) await assertVersion(host, view, catalog, request);
 }
 
 /** A target that is out of reach may be in a repository that could not be read. */
