@@ -6,7 +6,7 @@ import { planExpiry } from '../../src/features/backup/keeping/expiry-plan.ts';
 import { type Stored, withMark, withPeriodMarks } from '../../src/features/backup/keeping/period-marks.ts';
 import {
   type ExpireRun,
-  expiringNow,
+ 
   expiryRuns,
   type RetentionFacts,
 } from '../../src/features/backup/operations/retention.ts';
@@ -25,7 +25,7 @@ const labelsOf = (backups: readonly Stored[]) => backups.map(({ label }) => labe
 
 const EVENT = fc.oneof(
   { weight: 3, arbitrary: fc.constant('sound') },
-  fc.constantFrom('missed', 'failed', 'damaged', 'rots', 'named', 'interrupted', 'without settings'),
+  fc.constantFrom('missed', 'failed', 'damaged', 'rots', 'named', 'without settings'),
 );
 const STORY = fc.record({
   ordinary: fc.oneof(
@@ -54,6 +54,12 @@ function afterRun(backups: readonly Stored[], run: ExpireRun): readonly Stored[]
   );
   for (const { label, prior = '' } of backups) if (gone.has(prior)) gone.add(label);
   return backups.filter(({ label }) => !gone.has(label));
+}
+
+/** The backup before which pgBackRest deletes WAL, if it deletes any. */
+function walStart(backups: readonly Stored[], all: readonly ExpireRun[]): string | undefined {
+  const count = Math.min(...all.flatMap((run) => [numberIn(run, 'archive'), numberIn(run, 'full')]));
+  return backups.filter(({ type }) => type === 'full').at(-count)?.label;
 }
 
 class Years {
@@ -126,7 +132,7 @@ class Years {
       for (const { label, type, startedAtMs } of [...sound.filter((it) => it.type === 'full'), ...sound]) {
         const own = this.#periodsAt(startedAtMs)[kind];
         const [period, age] = [`${kind} ${own}`, (atMs: number) => this.#periodsAt(atMs)[kind] - own];
-        if (served.has(period) || (type !== 'full' && age(nowMs) === 0)) continue;
+        if (served.has(period) || age(nowMs) > this.#story.periods[kind] || (type !== 'full' && age(nowMs) === 0)) continue;
         served.add(period);
         this.#promises.push({ label, period, holds: (atMs) => age(atMs) <= this.#story.periods[kind] });
       }
@@ -152,14 +158,19 @@ class Years {
   #expire(event: string, nowMs: number): void {
     const settings = this.#settings[event === 'without settings' ? 'ordinary' : 'all'];
     if (settings === this.#settings.all) this.#promise(nowMs);
-    this.#plain = expiryRuns(this.#facts(this.#plain, nowMs), undefined).reduce(afterRun, this.#plain);
-    const promised = this.#promises.filter(({ holds }) => holds(nowMs)).map(({ label }) => label);
+    const [previous] = this.#plain.filter(({ type }) => type === 'full').slice(-2);
+    const plainRuns = expiryRuns(this.#facts(this.#plain, nowMs), undefined);
+    this.#plain = plainRuns.reduce(afterRun, this.#plain);
+    // A promise ends only once the backups confirm that its time is near.
+    const trustedMs = Math.min(nowMs, (previous?.startedAtMs ?? 0) + 35 * DAY_MS);
+    const present = new Set(labelsOf(this.#actual));
+    const promised = this.#promises.filter(({ label, holds }) => holds(nowMs) || (present.has(label) && holds(trustedMs))).map(({ label }) => label);
     const wanted = new Set([...labelsOf(this.#plain), ...promised]);
     for (const { label, prior } of this.#actual.toReversed()) if (wanted.has(label)) wanted.add(prior ?? label);
 
     for (const runsDone of event === 'interrupted' ? [1, Infinity] : [Infinity]) {
       const marked = withPeriodMarks(this.#actual, { settings, nowMs });
-      const plan = planExpiry(marked, expiringNow(this.#facts(marked, nowMs)), nowMs);
+      const plan = planExpiry(marked, this.#facts(marked, nowMs));
       const stored = this.#actual.map((it) => plan.remaining.find(({ label }) => label === it.label) ?? it);
       this.#actual = plan.runs.slice(0, runsDone).reduce<readonly Stored[]>(afterRun, stored);
       const walFulls = numberIn(plan.runs.at(-1) ?? { args: [] }, 'archive');

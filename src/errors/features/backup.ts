@@ -288,7 +288,7 @@ export const BACKUP_ERRORS = {
   nameInUse: defineError({
     code: 'KN0154',
     message: 'backup {label} already has the name "{name}"',
-    hint: 'choose another name; to change its date, run "kornakctl backup keep" with --label {label}',
+    hint: 'choose another name; to extend its date, run "kornakctl backup keep" with --label {label}',
   }),
   isKept: defineError({
     code: 'KN0155',
@@ -303,13 +303,23 @@ export const BACKUP_ERRORS = {
   keptLost: defineError({
     code: 'KN0157',
     message: 'a kept backup cannot be restored: {detail}',
-    hint: 'recover its files from a snapshot of the storage or from earlier versions in the bucket; to accept the loss, run "kornakctl backup release --label LABEL"',
+    hint: 'recover its files from a snapshot of the storage or from earlier versions in the bucket; to accept the loss, run "kornakctl backup release --label LABEL"; no backup expires while a kept one is gone',
   }),
   keptUntested: defineError({
     code: 'KN0158',
     message: 'the drill of kept backup {label} failed: {detail}',
     hint: 'remove the cause, and run "kornakctl backup drill --label {label}"',
   }),
+  keptLonger: defineError({
+ code: 'KN0159',
+ message: 'backup {label} is already kept as "{name}" until {until}',
+ hint: 'to shorten that, keep it under another name, and then run "kornakctl backup release --name {name}"',
+ }),
+  notKept: defineError({
+ code: 'KN0168',
+ message: 'backup {label} was taken, but may not be kept: {detail}',
+ hint: 'run "kornakctl backup keep --label {label} --name {name}"',
+ }),
 
   // Scratch copies and drills.
   noSpace: defineError({

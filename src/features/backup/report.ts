@@ -14,7 +14,7 @@ import type { BackupContext } from './member/setup.ts';
 import { SCHEDULES } from './operations/automatic.ts';
 import { retentionProblem } from './operations/expire.ts';
 import { runningJobs, type Service, type Services } from './operations/start.ts';
-import { recordAt } from './records.ts';
+import { recordAt, type RepositoryState } from './records.ts';
 import { aboutSecond, withSecondHint } from '../repository/second-texts.ts';
 import type { BackupStatus, MemberReadiness } from '../repository/status.ts';
 import { timelineOf } from '../repository/archive-index.ts';
@@ -71,15 +71,22 @@ function foreignTimelineProblem({ watcher: { inspection, progress, facts } }: Se
   return later.length === 0 ? undefined : BACKUP_ERRORS.foreignTimeline({ timelines: later.join(', '), own });
 }
 
+/** The next backup's turn must not hide a failure. */
+function untestedProblem(state: RepositoryState): Problem | undefined {
+  const { kept = [], kept_tried: tried = {}, kept_verified: verified = {}, last_kept_drill: last } = state;
+  const label = kept.map((entry) => entry.label).find((each) => (tried[each] ?? '') > (verified[each] ?? ''));
+  if (label === undefined) return undefined;
+  const problem = last?.label === label ? last.problem : undefined;
+  return BACKUP_ERRORS.keptUntested({ label, detail: problem?.message ?? `see the events after ${tried[label]}` });
+}
+
 function keptProblems({ setup, watcher: { inspection } }: Service): readonly (Problem | undefined)[] {
   if (inspection === undefined) return [];
-  const { kept = [], last_kept_drill: { label = '', problem } = {} } = setup.state;
-  const isStillKept = kept.some((entry) => entry.label === label);
   return [
     lossProblem(inspection.kept, inspection.listing, Date.now()),
     marksProblem(inspection.kept, allBackupsOf(inspection.catalog), Date.now()),
-    kept.length > 0 ? olderAgentProblem(setup.context.cluster().view) : undefined,
-    isStillKept ? problem && BACKUP_ERRORS.keptUntested({ label, detail: problem.message }) : undefined,
+    inspection.kept.length > 0 ? olderAgentProblem(setup.context.cluster().view) : undefined,
+    untestedProblem(setup.state),
   ];
 }
 

@@ -19,6 +19,8 @@ export type Mark = Shape<typeof MARK>;
 
 const KEEPING = z.object({
   version: z.literal(1),
+  /** Increases with each change, which shows when an older copy of the annotation has come back. */
+  revision: z.int().optional(),
   marks: z.array(MARK),
   /** The ordinary retention has passed it, so the WAL after it is not expected to exist. */
   end_only: z.boolean().optional(),

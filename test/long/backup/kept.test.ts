@@ -1,5 +1,5 @@
 // Kept backups with the real pgBackRest. The backup feature runs in this process, on a lone server.
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { archivingCommands } from '../../../src/config/features/backup-commands.ts';
 import { Watcher } from '../../../src/features/backup/archive/watcher.ts';
@@ -34,7 +34,7 @@ async function backedUp(server: LoneServer, program: string, retention: object, 
   Object.assign(host.member, {
     stateDir: server.dir,
     configPaths: [],
-    status: () => ({ isPrimary: true, state: 'running' }),
+    status: () => ({ isPrimary: true, isLeader: true, state: 'running' }),
   });
   const context = {
     ...host.context,
@@ -149,6 +149,9 @@ describe.skipIf(isSkipped).each(['pgbackrest', NEWEST_PGBACKREST])('with %s', { 
     });
     expect(await drillNextKept(operation)).toMatchObject({ label: incr.label });
     expect(await verify(operation)).toMatchObject({ backups: 4 });
+    renameSync(`${server.repository}/archive/demo/14-1`, `${server.dir}/14-1`);
+    expect(await next.problems()).toEqual(['KN0157']);
+    renameSync(`${server.dir}/14-1`, `${server.repository}/archive/demo/14-1`);
     Object.assign(host.member, { binDir: old.host.member.binDir });
     expect(await next.ordersIn(full.label)).toBe(1);
 
@@ -167,18 +170,27 @@ describe.skipIf(isSkipped).each(['pgbackrest', NEWEST_PGBACKREST])('with %s', { 
     const server = await LoneServer.start();
     const { operation, ...pg } = await backedUp(server, program, { full: 1 });
     const { label } = await pg.backUp('full', 'audit');
-    for (const text of ['{"version":2}', '']) {
+    for (const text of ['{"version":2}', '', '{"version":1,"marks":[]}']) {
       await pg.pgbackrest('annotate', `--set=${label}`, `--annotation=kornak-keep=${text}`);
       expect((await pg.backUp()).expired).toEqual([]);
       expect(await pg.problems()).toContain('KN0156');
     }
     await keepBackup(operation, { label, name: 'audit', until: null });
-    expect((await expireOnRequest(operation, {})).expired).toHaveLength(1);
+    expect((await expireOnRequest(operation, {})).expired).toHaveLength(2);
     expect(await drill(operation, { label })).not.toHaveProperty('not_started');
     expect((await pg.listing()).backups[0]?.verified_at).toBeDefined();
     expect(await pg.problems()).toEqual([]);
 
     const dir = `${server.repository}/backup/demo/${label}`;
+    renameSync(`${dir}/backup.manifest`, `${server.dir}/manifest`);
+    await expect(expireOnRequest(operation, {})).rejects.toMatchObject(failure('KN0157'));
+    renameSync(`${server.dir}/manifest`, `${dir}/backup.manifest`);
+    await keepBackup(operation, { label, name: 'audit', until: null });
+    await expireOnRequest(operation, {});
+    expect(await pg.ordersIn('audit')).toBe(1);
+    const shorter = { label, name: 'audit', until: '2999-01-01T00:00:00Z' };
+    await expect(keepBackup(operation, shorter)).rejects.toMatchObject(failure('KN0159'));
+
     writeFileSync(`${dir}/bundle/1`, readFileSync(`${dir}/bundle/1`).fill(7, 0, 5_000));
     await expect(drillNextKept(operation)).rejects.toMatchObject(failure('KN0128'));
     expect(await pg.problems()).toEqual(['KN0157', 'KN0158']);

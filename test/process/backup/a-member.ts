@@ -28,11 +28,13 @@ done`;
 
 export function memoryKeys(): Partial<FeatureKeys> {
   const values = new Map<string, JsonRecord | undefined>();
+  const get = (key: string) => {
+    const value = values.get(key);
+    return value && { key, value, revision: 1 };
+  };
   return {
-    get(key) {
-      const value = values.get(key);
-      return value && { key, value, revision: 1 };
-    },
+    get,
+    read: (key) => Promise.resolve(get(key)),
     write: (key, value) => Promise.resolve(values.set(key, value).has(key)),
     update: (key, change) => Promise.resolve(void values.set(key, change(values.get(key)))),
   };

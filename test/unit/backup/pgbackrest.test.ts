@@ -27,7 +27,7 @@ test('secrets are only in the file for secrets', () => {
     's3-endpoint=minio.test',
     'storage-port=9000',
     's3-uri-style=path',
-    'retention-full=14',
+    'retention-full=9999999',
     'cipher-type=aes-256-cbc',
   ];
   expect(lines).toEqual(expect.arrayContaining(expected.map((line) => `repo1-${line}`)));

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import {
-  expiringAfter,
+  afterBackup,
+  expiringNow,
   expiryRuns,
   historyKeptUntilMs,
   type RetentionFacts,
@@ -9,9 +10,11 @@ import { entryOf } from '../../../src/features/repository/coverage.ts';
 import { settingsFor } from '../../../src/features/repository/settings.ts';
 import type { BackupEntry } from '../../../src/features/repository/status.ts';
 import { aBackup } from './a-catalog.ts';
+import { planExpiry } from '../../../src/features/backup/keeping/expiry-plan.ts';
 
 /** Shortly after 01:00 in February 2026, whose Sundays are days 1, 8, 15 and 22. */
 const dayMs = (day: number): number => Date.UTC(2026, 1, day, 1, 0, 5);
+const expiringAfter = (...args: Parameters<typeof afterBackup>) => expiringNow(afterBackup(...args));
 const RESTORED = { systemId: '1', timeline: 2 };
 
 function full(day: number, more: Partial<BackupEntry> = {}): BackupEntry {
@@ -88,4 +91,27 @@ test.each([
   const runs = expiryRuns({ ...facts, earlier, isUpgrading: true }, label);
   expect(runs.flatMap(({ set }) => set ?? [])).toEqual(expired);
   expect(runs.at(-1)?.args).toContain(`--repo1-retention-archive=${6 - expired.length}`);
+});
+
+describe('with a kept backup', () => {
+  const mark = { kind: 'name', name: 'audit', until: new Date(dayMs(100)).toISOString() } as const;
+  const kept = { label: '0F', type: 'full', startedAtMs: 0, isSound: true } as const;
+  const retention = { full: 1 };
+  const plan = (facts: RetentionFacts) => {
+    const others = [...facts.earlier, ...facts.backups].map(({ label }) => ({ ...kept, label }));
+    return planExpiry([{ ...kept, keeping: { version: 1, marks: [mark], end_only: true } }, ...others], facts);
+  };
+
+  test('a clock that jumps ahead does not end its mark', () => {
+    expect(plan(factsOn(400, [8, 400], { retention })).expires).toEqual(['8F']);
+    expect(plan(factsOn(101, [94, 101], { retention })).expires).toEqual(['0F', '94F']);
+  });
+
+  test('a restore and an unfinished upgrade still hold the earlier backups and their WAL', () => {
+    const restored = { ...factsOn(9, [8, full(9, { timeline: 2 })], { retention }), restored: RESTORED };
+    expect(plan(restored).expires).toEqual([]);
+    const earlier = [{ ...full(1), postgresql_version: 14 }];
+    const { expires, runs } = plan({ ...factsOn(9, [8, 9], { retention }), earlier, isUpgrading: true });
+    expect([expires, runs.at(-1)?.args.at(-1)]).toEqual([['8F'], '--repo1-retention-archive=2']);
+  });
 });

@@ -12,7 +12,7 @@ import type { ServerFacts } from '../member/server-facts.ts';
 import type { Setup } from '../member/setup.ts';
 import { IMPATIENT, readContents, readInfo, READING_MS } from '../../repository/pgbackrest/catalog.ts';
 import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
-import { changeState, damagedIn, recordAt, type RepositoryState } from '../records.ts';
+import { changeState, damagedIn, recordAt } from '../records.ts';
 import type { BackupEntry, BackupListing } from '../../repository/status.ts';
 import { directoryOf, isMissing } from '../../repository/archive-index.ts';
 import {
@@ -72,7 +72,7 @@ export async function inspect(setup: Setup, options: InspectOptions): Promise<In
       : await readAndRepair(setup, { ...options, facts, archivedLsn });
   const { catalog } = reading;
   const coverage = coverageOf(catalog, { damaged: damagedIn(setup.state), archivedLsn, waitingFromLsn });
-  const kept = nextRoster(known, allBackupsOf(catalog), Date.now());
+  const kept = await noteKept(setup, known, catalog);
   return {
     ...reading,
     coverage,
@@ -88,10 +88,16 @@ function announcedLsn({ context }: Setup): Lsn | undefined {
   return lsnFromText(recordAt(context.keys, 'archive')?.archived_lsn ?? '');
 }
 
-async function noteKept({ context, id, state }: Setup, catalog: Catalog): Promise<void> {
-  const change = ({ kept = [] }: RepositoryState) => ({ kept: nextRoster(kept, allBackupsOf(catalog), Date.now()) });
-  if (context.cluster().isCurrent && !isDeepStrictEqual(change(state).kept, state.kept ?? []))
-    await changeState(context.keys, id, change);
+/** `known` is the list from before the repository was read. Only the leader stores the new one. */
+async function noteKept(setup: Setup, known: Roster, catalog: Catalog): Promise<Roster> {
+  const { context, member, id, state } = setup;
+  const { view, isCurrent } = context.cluster();
+  // The source of a standby cluster may release and expire backups at any time.
+  const isFollowing = view?.config.value?.standbyCluster !== undefined || setup.holdProblem !== undefined;
+  const next = (roster: Roster = []) => nextRoster(isFollowing ? [] : roster, allBackupsOf(catalog), Date.now());
+  if (isCurrent && member.status()?.isLeader === true && !isDeepStrictEqual(next(state.kept), state.kept ?? []))
+    await changeState(context.keys, id, ({ kept }) => ({ kept: next(kept) }));
+  return next(known);
 }
 
 /** Reads the backups without listing the archive. A backup lacks WAL if `last` has found that. */
@@ -153,7 +159,6 @@ async function readAndRepair(setup: Setup, options: PrimaryOptions): Promise<Rea
   const hasBackups = allBackupsOf(catalog).length > 0;
   if ((state.has_backups ?? false) !== hasBackups && context.cluster().isCurrent)
     await changeState(context.keys, setup.id, { has_backups: hasBackups });
-  await noteKept(setup, catalog);
   const waitMs = promotedAtMs + OLD_PRIMARY_MS - context.clock.bootMs();
   if (waitMs > 0 && missingFiles(catalog, facts.segmentBytes, archivedLsn).length > 0) {
     await pause(waitMs, setup.deadline(waitMs));

@@ -2,7 +2,7 @@ import type { Repository } from '../../repository/pgbackrest/repository.ts';
 import type { BackupEntry, BackupListing } from '../../repository/status.ts';
 import { type Catalog, type Coverage, entryOf } from '../../repository/coverage.ts';
 import { keepReasons } from '../../repository/marks.ts';
-import { allBackupsOf } from '../../repository/pgbackrest/info.ts';
+import { allBackupsOf, type Backup } from '../../repository/pgbackrest/info.ts';
 import { damagedIn, type RepositoryState } from '../records.ts';
 
 export function listingOf(
@@ -16,12 +16,14 @@ export function listingOf(
   const keptOf = (label: string): Pick<BackupEntry, 'kept' | 'verified_at'> =>
     reasons.has(label) ? { kept: reasons.get(label), verified_at: state.kept_verified?.[label] } : {};
   const bad = new Set([...damagedIn(state), ...(catalog.deleted ?? [])]);
+  const isDamaged = (backup: Backup, [oldest = '', newest = '']: readonly string[] = []): boolean =>
+    [backup.label, ...backup.references].some((label) => bad.has(label)) || backup.startSegment < oldest || backup.stopSegment > newest;
   const earlier = (catalog.earlier ?? []).flatMap((database) =>
     database.backups.map((backup) => ({
       ...entryOf(backup),
       ...keptOf(backup.label),
       postgresql_version: database.majorVersion,
-      ...([backup.label, ...backup.references].some((label) => bad.has(label)) && { is_damaged: true }),
+      ...(isDamaged(backup, database.archiveEnds) && { is_damaged: true }),
     })),
   );
   return {

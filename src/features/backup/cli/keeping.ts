@@ -11,12 +11,14 @@ export function untilOf(typed: string | undefined, now: Date): string | undefine
   const [, count, unit = ''] = /^(\d{1,3}) ?(months?|y|years?)$/i.exec(text) ?? [];
   if (count !== undefined)
     return new Date(new Date(now).setMonth(now.getMonth() + Number(count) * (/^y/i.test(unit) ? 12 : 1))).toISOString();
+  const detail = `--until takes a date such as 2030-12-31, or a duration such as "90 days" or "6 months", not "${text}"`;
+  const invalid = new WrongUsage(BACKUP_ERRORS.invalidRequest({ detail }));
+  // Elsewhere this means minutes, and here it may be meant as months.
+  if (/\d\s*m(?![a-z])/i.test(text)) throw invalid;
   try {
     return parseLooseTime(text.replace(/^\d{4}-\d\d-\d\d$/, '$& 23:59:59'), now, 'future');
   } catch (error) {
-    if (!(error instanceof WrongUsage)) throw error;
-    const detail = `--until takes a date such as 2030-12-31, or a duration such as "90 days" or "7 years", not "${text}"`;
-    throw new WrongUsage(BACKUP_ERRORS.invalidRequest({ detail }));
+    throw error instanceof WrongUsage ? invalid : error;
   }
 }
 

@@ -2,7 +2,7 @@
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { isEndOnly, keepReasons, reasonsText } from '../../repository/marks.ts';
-import { type ExpireRun, NO_RETENTION } from '../operations/retention.ts';
+import { type ExpireRun, expiresWal, expiringNow, NO_RETENTION, type RetentionFacts } from '../operations/retention.ts';
 import { type Stored, withKeeping } from './period-marks.ts';
 
 export interface ExpiryPlan {
@@ -12,9 +12,18 @@ export interface ExpiryPlan {
   readonly runs: readonly ExpireRun[];
 }
 
-/** `passed` has the labels that the ordinary retention would delete now. `backups` is oldest first. */
-export function planExpiry(backups: readonly Stored[], passed: readonly string[], nowMs: number): ExpiryPlan {
-  const kept = keepReasons(backups, nowMs);
+/** More than the time between two monthly full backups. */
+const TRUSTED_MS = 35 * 86_400_000;
+
+/** A clock that jumps ahead makes a backup due, and would end years of marks. So the full backup before the newest limits the time. */
+function trustedNowMs({ earlier, backups, nowMs }: RetentionFacts): number {
+  const [previous] = [...earlier, ...backups].filter(({ type }) => type === 'full').slice(-2);
+  return Math.min(nowMs, (previous === undefined ? 0 : Date.parse(previous.finished_at)) + TRUSTED_MS);
+}
+
+/** Deletes what the ordinary retention has passed, unless it is kept. `backups` is oldest first. */
+export function planExpiry(backups: readonly Stored[], facts: RetentionFacts): ExpiryPlan {
+  const [kept, passed] = [keepReasons(backups, trustedNowMs(facts)), expiringNow(facts)];
   const isPassed = (backup: Stored): boolean => isEndOnly(backup) || passed.includes(backup.label);
   const oldFulls = backups.filter((backup) => backup.type === 'full' && isPassed(backup));
   // The label of a differential or incremental backup begins with that of its full backup.
@@ -25,24 +34,25 @@ export function planExpiry(backups: readonly Stored[], passed: readonly string[]
       losesWal(backup) && !isEndOnly(backup) ? withKeeping(backup, { end_only: true }) : backup,
     ),
     expires.map(({ label }) => label),
+    expiresWal(facts, undefined),
   );
 }
 
 /** Deletes one backup and those that depend on it. Throws KornakError if any of them is kept. */
-export function planDeletion(backups: readonly Stored[], label: string, nowMs: number): ExpiryPlan {
-  const reasons = keepReasons(backups, nowMs).get(label);
+export function planDeletion(backups: readonly Stored[], label: string, facts: RetentionFacts): ExpiryPlan {
+  const reasons = keepReasons(backups, facts.nowMs).get(label);
   if (reasons !== undefined) throw new KornakError(BACKUP_ERRORS.isKept({ label, reasons: reasonsText(reasons) }));
   const expires = [label];
   for (const backup of backups) if (expires.includes(backup.prior ?? '')) expires.push(backup.label);
-  return deleting(backups, expires);
+  return deleting(backups, expires, expiresWal(facts, label));
 }
 
 /** The last run deletes WAL. pgBackRest keeps all of it for that many full backups, and each older backup's own. */
-function deleting(backups: readonly Stored[], expires: readonly string[]): ExpiryPlan {
+function deleting(backups: readonly Stored[], expires: readonly string[], withWal: boolean): ExpiryPlan {
   const remaining = backups.filter(({ label }) => !expires.includes(label));
   const roots = backups.filter(({ label, prior = '' }) => expires.includes(label) && !expires.includes(prior));
   const fulls = remaining.filter(({ type }) => type === 'full');
   const oldest = fulls.findIndex((backup) => !isEndOnly(backup));
-  const wal = oldest < 0 ? [] : [{ args: [...NO_RETENTION, `--repo1-retention-archive=${fulls.length - oldest}`] }];
-  return { remaining, expires, runs: [...roots.map(({ label }) => ({ set: label, args: NO_RETENTION })), ...wal] };
+  const wal = withWal && oldest >= 0 ? [`--repo1-retention-archive=${fulls.length - oldest}`] : [];
+  return { remaining, expires, runs: [...roots.map(({ label }) => ({ set: label, args: NO_RETENTION })), { args: [...NO_RETENTION, ...wal] }] };
 }

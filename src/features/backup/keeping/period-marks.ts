@@ -14,16 +14,16 @@ export interface Stored extends Marked {
 
 type Rules = Pick<RetentionFacts, 'settings' | 'nowMs'>;
 
-export function withKeeping(backup: Stored, change: Partial<Keeping>): Stored {
+export function withKeeping<Backup extends Marked>(backup: Backup, change: Partial<Keeping>): Backup {
   return { ...backup, keeping: { ...keepingOf(backup), ...change } };
 }
 
-function sameMarkOn(backup: Stored, { kind, name }: Mark): Mark | undefined {
+function sameMarkOn(backup: Marked, { kind, name }: Mark): Mark | undefined {
   return keepingOf(backup).marks.find((each) => each.kind === kind && each.name === name);
 }
 
 /** Replaces a mark of the same kind and name. */
-export function withMark(backup: Stored, mark: Mark): Stored {
+export function withMark<Backup extends Marked>(backup: Backup, mark: Mark): Backup {
   const old = sameMarkOn(backup, mark);
   return withKeeping(backup, { marks: [...keepingOf(backup).marks.filter((each) => each !== old), mark] });
 }

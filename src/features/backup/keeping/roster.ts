@@ -4,25 +4,37 @@ import type { Problem } from '../../../errors/problem.ts';
 import { currentMarks, endMs, lastUntil, type Marked, reasonsText } from '../../repository/marks.ts';
 import type { BackupListing } from '../../repository/status.ts';
 
-export type Roster = readonly { readonly label: string; readonly reasons: string; readonly until: string | null }[];
+export type Roster = readonly { readonly label: string; readonly reasons: string; readonly until: string | null; readonly revision: number }[];
 
 const LOSSES_NAMED = 5;
 
-/** The entries whose backup or annotation is gone. A release leaves an annotation without marks, so it is no loss. */
+function revisionOf({ keeping }: Marked): number {
+  return typeof keeping === 'object' ? (keeping.revision ?? 0) : -1;
+}
+
+/** The entries whose backup or annotation is gone, or has reverted. A release leaves an annotation without marks, so it is no loss. */
 function lostIn(roster: Roster, backups: readonly Marked[], nowMs: number): Roster {
-  const readable = new Set(backups.filter(({ keeping }) => typeof keeping === 'object').map(({ label }) => label));
-  return roster.filter((entry) => endMs(entry) > nowMs && !readable.has(entry.label));
+  const revisions = new Map(backups.map((backup) => [backup.label, revisionOf(backup)]));
+  return roster.filter((entry) => endMs(entry) > nowMs && (revisions.get(entry.label) ?? -1) < entry.revision);
 }
 
 export function nextRoster(roster: Roster, backups: readonly Marked[], nowMs: number): Roster {
   const present = backups.flatMap((backup) => {
     const marks = currentMarks(backup, nowMs);
-    return marks.length === 0 ? [] : [{ label: backup.label, reasons: reasonsText(marks), until: lastUntil(marks) }];
+    return marks.length === 0 ? [] : [{ label: backup.label, reasons: reasonsText(marks), until: lastUntil(marks), revision: revisionOf(backup) }];
   });
-  return [...lostIn(roster, backups, nowMs), ...present];
+  const lost = lostIn(roster, backups, nowMs);
+  return [...lost, ...present.filter(({ label }) => !lost.some((entry) => entry.label === label))];
 }
 
-/** Why nothing may expire. pgBackRest drops the annotations of a backup whose manifest it misses, even for a moment. */
+/** Why nothing may expire. A vanished backup may lack only its manifest, and an expiry would delete its other files and its WAL. */
+export function expiryObstacle(roster: Roster, backups: readonly Marked[], nowMs: number): Problem | undefined {
+  const [lost] = lostIn(roster, backups, nowMs);
+  const gone = lost && BACKUP_ERRORS.keptLost({ detail: `${lost.label} (${lost.reasons}) is gone` });
+  return marksProblem(roster, backups, nowMs) ?? gone;
+}
+
+/** pgBackRest drops the annotations of a backup whose manifest it misses, even for a moment. */
 export function marksProblem(roster: Roster, backups: readonly Marked[], nowMs: number): Problem | undefined {
   const lost = new Set(lostIn(roster, backups, nowMs).map(({ label }) => label));
   const found = backups.find(({ label, keeping }) => keeping === 'unreadable' || lost.has(label));

@@ -18,7 +18,7 @@ import { chooseReplica, runOnReplica } from './delegate.ts';
 import { expireAfterBackup } from './expire.ts';
 import { type Findings, recorded } from './recorded.ts';
 import { withServer } from './standby-link.ts';
-import { assertCanKeep, type KeepRequest, nameBackup } from './keep.ts';
+import { assertCanKeep, type KeepRequest, keepNewBackup } from './keep.ts';
 import { storedIn } from '../keeping/stored-marks.ts';
 
 export interface BackupRequest {
@@ -65,7 +65,7 @@ export async function takeBackup(operation: Operation, request: BackupRequest): 
     task.progress({ phase: 'checking the backup' });
     const backups = await backupsAfterwards(operation, notes);
     const backup = soundBackup(backups, label, findings.member);
-    const kept = keep && (await nameBackup(operation, storedIn(await watcher.latest()), { ...keep, label }));
+    const kept = keep && (await keepNewBackup(operation, label, keep));
     if (suspension !== undefined && suspension.resumed_at === setup.state.suspension?.resumed_at)
       await changeState(setup.context.keys, setup.id, { suspension: undefined });
     // An inspection may run `stanza-upgrade`, which writes the same file under another lock.

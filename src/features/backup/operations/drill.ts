@@ -5,12 +5,12 @@ import { featureProblem } from '../../host/problem-of.ts';
 import { BACKUP_API } from '../api.ts';
 import { gapsToText } from '../../repository/coverage.ts';
 import type { Inspection } from '../archive/inspect.ts';
-import type { DrillFacts, DrillResult } from '../../repository/status.ts';
+import type { BackupEntry, DrillFacts, DrillResult } from '../../repository/status.ts';
 import type { Operation } from './start.ts';
 import { chooseReplica, runOnReplica } from './delegate.ts';
 import { type DrillPlan, runDrill } from './run-drill.ts';
 import { type Findings, recorded } from './recorded.ts';
-import { currentMarks, isEndOnly } from '../../repository/marks.ts';
+import { currentMarks } from '../../repository/marks.ts';
 import { allBackupsOf, type Backup } from '../../repository/pgbackrest/info.ts';
 import { type RepositoryState, stamped } from '../records.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
@@ -21,12 +21,16 @@ export interface DrillRequest {
   readonly member?: string | undefined;
 }
 
+function isContinued({ state, end_only: isEndOnly }: BackupEntry): boolean {
+  return state !== 'other_timeline' && isEndOnly !== true;
+}
+
 /** The latest backup is chosen even if it is known to be bad, so that an older one cannot hide that. */
 export function planDrill(
   { catalog, coverage }: Pick<Inspection, 'catalog' | 'coverage'>,
   label: string | undefined,
 ): DrillPlan {
-  const onTimeline = coverage.backups.filter((each) => each.state !== 'other_timeline' && each.end_only !== true);
+  const onTimeline = coverage.backups.filter(isContinued);
   const backup = label === undefined ? onTimeline.at(-1) : onTimeline.find((each) => each.label === label);
   const startSegment = catalog.backups.find((each) => each.label === backup?.label)?.startSegment;
   if (backup === undefined || startSegment === undefined || coverage.lastSegment === undefined)
@@ -62,16 +66,23 @@ function drillKept(operation: Operation, backup: Backup, member: string | undefi
   const plan = { label, timeline, last_segment: stopSegment, to_end: true };
   return recorded(operation, 'drill of a kept backup', (findings) => {
     findings.state = stamped(operation.setup.state, 'kept_tried', [label]);
-    return runAndJudge(operation, plan, member, findings);
+    return runAndJudge(operation, plan, member, findings).finally(() => {
+      // A change of leader says nothing about the backup.
+      if (!operation.setup.isPrimary) findings.state = {};
+    });
   });
+}
+
+/** The backup, if it has been kept, and the cluster's WAL does not continue from it. */
+function detachedBackup({ catalog, coverage }: Inspection, label: string): Backup | undefined {
+  if (coverage.backups.some((each) => each.label === label && isContinued(each))) return undefined;
+  return allBackupsOf(catalog).find((each) => each.label === label && each.keeping !== undefined);
 }
 
 export async function drill(operation: Operation, { label, member }: DrillRequest): Promise<DrillResult> {
   const { watcher, task } = operation;
-  const backups = label === undefined ? [] : allBackupsOf((await watcher.inspect()).catalog);
-  const named = backups.find((backup) => backup.label === label);
-  if (named !== undefined && (isEndOnly(named) || currentMarks(named, Date.now()).length > 0))
-    return drillKept(operation, named, member);
+  const detached = label === undefined ? undefined : detachedBackup(await watcher.inspect(), label);
+  if (detached !== undefined) return drillKept(operation, detached, member);
   return recorded(operation, 'drill', async (findings) => {
     task.progress({ phase: 'checking the archive' });
     await watcher.inspect();
@@ -99,7 +110,8 @@ async function runAndJudge(
       unrestorable: others,
       ...stamped(setup.state, 'kept_verified', [plan.label]),
     };
-    return [facts, `restore drill of backup ${plan.label} passed on ${findings.member}`];
+    const limit = facts.not_started === undefined ? '' : ', but checked only its files, because its version of PostgreSQL is not installed';
+    return [facts, `restore drill of backup ${plan.label} passed on ${findings.member}${limit}`];
   } catch (error) {
     const codes = [BACKUP_ERRORS.corrupt.code, BACKUP_ERRORS.recoveryFailed.code];
     if (plan.to_end === true) codes.push(RESTORE_ERRORS.walMissing.code);

@@ -12,10 +12,10 @@ import { checkProgram, isAtLeast, runPgBackRest } from '../../repository/pgbackr
 import { changeState, type RepositoryState } from '../records.ts';
 import type { BackupListing, BackupPlan, BackupType, ExpireResult } from '../../repository/status.ts';
 import { effectiveType, expiryRefusal } from './choices.ts';
-import { expiringAfter, expiringNow, expiryRuns, historyKeptUntilMs, type RetentionFacts } from './retention.ts';
+import { afterBackup, expiryRuns, historyKeptUntilMs, type RetentionFacts } from './retention.ts';
 import { type Operation, runningJobs, type Service } from './start.ts';
 import { type ExpiryPlan, planDeletion, planExpiry } from '../keeping/expiry-plan.ts';
-import { storedIn, storeMarks, withDueMarks } from '../keeping/stored-marks.ts';
+import { refreshList, storedIn, storeMarks, withDueMarks } from '../keeping/stored-marks.ts';
 
 export interface ExpireRequest {
   /** Expire this backup and those that depend on it. */
@@ -46,7 +46,7 @@ export async function planBackup(service: Service, wanted: BackupType): Promise<
   const facts = await retentionFacts(service, listing);
   const type = service.setup.state.suspension === undefined ? effectiveType(wanted, listing.backups) : 'full';
   const backups = withDueMarks(service, storedIn(inspection));
-  const expiring = (given: RetentionFacts) => planExpiry(backups, expiringAfter(given, type), given.nowMs).expires;
+  const expiring = (given: RetentionFacts) => planExpiry(backups, afterBackup(given, type)).expires;
   const expires = expiring(facts);
   const spared = expiring({ ...facts, restored: undefined }).filter((label) => !expires.includes(label));
   return { type, expires, spared, ...holdOf(facts) };
@@ -145,19 +145,19 @@ async function prepare(
   operation: Operation,
   { label, isDryRun }: ExpireRequest,
 ): Promise<Pick<ExpiryPlan, 'expires' | 'runs'>> {
+  if (isDryRun !== true) await refreshList(operation);
   const inspection = await operation.watcher.recheck(({ backups }) => ownDirectoriesOf(backups), operation.deadline);
   const refusal = expiryRefusal(inspection.listing.backups, label);
   if (refusal !== undefined) throw new KornakError(refusal);
   const [facts, stored] = [await retentionFacts(operation, inspection.listing), storedIn(inspection)];
-  const { nowMs } = facts;
-  const backups = withDueMarks(operation, stored, nowMs);
+  const backups = withDueMarks(operation, stored);
   assertUndisturbed(operation.setup.context);
   if (backups.every(({ keeping }) => keeping === undefined)) {
     const runs = expiryRuns(facts, label);
     return { runs, expires: runs.flatMap(({ set }) => set ?? []) };
   }
   const plan =
-    label === undefined ? planExpiry(backups, expiringNow(facts), nowMs) : planDeletion(backups, label, nowMs);
+    label === undefined ? planExpiry(backups, facts) : planDeletion(backups, label, facts);
   if (isDryRun === true) return { ...plan, runs: [] };
   await storeMarks(operation, stored, plan.remaining);
   return plan;

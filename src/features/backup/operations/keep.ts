@@ -16,12 +16,13 @@ import type { KeepResult, ReleaseResult } from '../../repository/status.ts';
 import type { Inspection } from '../archive/inspect.ts';
 import { planExpiry } from '../keeping/expiry-plan.ts';
 import { type Stored, withKeeping, withMark, withoutSurplus, withPeriodMarks } from '../keeping/period-marks.ts';
-import { marksProblem } from '../keeping/roster.ts';
-import { differing, forgetDeleted, storedIn, storeMarks, withDueMarks } from '../keeping/stored-marks.ts';
+import { expiryObstacle } from '../keeping/roster.ts';
+import { differing, refreshList, storedIn, storeMarks, withDueMarks } from '../keeping/stored-marks.ts';
 import { changeState } from '../records.ts';
 import { retentionFacts } from './expire.ts';
-import { expiringNow, type RetentionFacts } from './retention.ts';
+import type { RetentionFacts } from './retention.ts';
 import type { Operation, Service } from './start.ts';
+import { featureProblem } from '../../host/problem-of.ts';
 
 export interface KeepRequest extends Pick<Mark, 'name' | 'until'> {
   /** By default, the newest sound backup. */
@@ -49,21 +50,34 @@ export function assertCanKeep({ setup }: Service, backups: readonly Stored[], re
 }
 
 export async function keepBackup(operation: Operation, request: KeepRequest): Promise<KeepResult> {
+  await refreshList(operation);
   const stored = storedIn(await operation.watcher.inspect());
   const label = request.label ?? stored.findLast(({ isSound }) => isSound)?.label;
   if (label === undefined) throw new KornakError(BACKUP_ERRORS.noBackup());
   assertCanKeep(operation, stored, { ...request, label });
-  return nameBackup(operation, stored, { ...request, label });
-}
-
-export async function nameBackup(
-  operation: Operation,
-  stored: readonly Stored[],
-  { name, until, label }: KeepRequest & { readonly label: string },
-): Promise<KeepResult> {
   const backup = stored.find((each) => each.label === label);
   if (backup === undefined) throw new KornakError(BACKUP_ERRORS.unknownBackup({ label }));
-  await storeMarks(operation, stored, [withMark(backup, { kind: 'name', name, until })]);
+  const { name } = request;
+  const old = keepingOf(backup).marks.find((mark) => mark.kind === 'name' && mark.name === name);
+  if (old !== undefined && endMs(old) > endMs(request))
+    throw new KornakError(BACKUP_ERRORS.keptLonger({ label, name, until: old.until ?? 'it is released' }));
+  return nameBackup(operation, backup, request);
+}
+
+export function keepNewBackup(operation: Operation, label: string, request: KeepRequest): Promise<KeepResult> {
+  return nameBackup(operation, { label, isSound: true }, request).catch((error: unknown) => {
+    const detail = featureProblem('backup', error).message;
+    throw new KornakError(BACKUP_ERRORS.notKept({ label, name: request.name, detail }), { cause: error });
+  });
+}
+
+async function nameBackup(
+  operation: Operation,
+  backup: Pick<Stored, 'label' | 'keeping' | 'isSound'>,
+  { name, until }: KeepRequest,
+): Promise<KeepResult> {
+  const { label } = backup;
+  await storeMarks(operation, [], [withMark(backup, { kind: 'name', name, until })]);
   const text = `keeping backup ${label} as "${name}" until ${until ?? 'it is released'}`;
   operation.setup.context.publish({ kind: 'backup.kept', text, evidence: { label } });
   return { label, name, until, is_sound: backup.isSound };
@@ -72,7 +86,7 @@ export async function nameBackup(
 /** The settings ask for a mark that the repository lacks. */
 export function areMarksDue({ setup }: Service, inspection: Inspection): boolean {
   const [stored, nowMs] = [storedIn(inspection), Date.now()];
-  if (marksProblem(setup.state.kept ?? [], stored, nowMs) !== undefined) return false;
+  if (expiryObstacle(setup.state.kept ?? [], stored, nowMs) !== undefined) return false;
   return differing(stored, withPeriodMarks(stored, { settings: setup.context.settings(), nowMs })).length > 0;
 }
 
@@ -92,7 +106,8 @@ function released(backup: Stored, { name, label }: ReleaseRequest, facts: Retent
 export async function releaseBackups(operation: Operation, request: ReleaseRequest): Promise<ReleaseResult> {
   const { setup, watcher } = operation;
   const { name, label, isDryRun } = request;
-  const inspection = isDryRun ? await watcher.inspect() : await forgetDeleted(operation, await watcher.inspect());
+  if (!isDryRun) await refreshList(operation);
+  const inspection = await watcher.inspect();
   const [stored, facts] = [storedIn(inspection), await retentionFacts(operation, inspection.listing)];
   const gone = (setup.state.kept ?? [])
     .filter((entry) => (name === undefined ? entry.label === label : entry.reasons.includes(`"${name}"`)))
@@ -131,7 +146,7 @@ function effectOf(
         ...(reasons && { still_kept: { as: reasonsText(reasons), until: lastUntil(reasons) } }),
       };
     }),
-    expires: planExpiry(after, expiringNow(facts), nowMs).expires,
+    expires: planExpiry(after, facts).expires,
   };
 }
 

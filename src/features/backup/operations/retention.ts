@@ -125,11 +125,19 @@ function runsKeepingEarlier(facts: RetentionFacts, label: string | undefined): r
   return [...surplus.map((set) => ({ set, args })), { args: [...args, `--repo1-retention-archive=${remaining}`] }];
 }
 
-/** The labels of the backups that would expire after a good backup of this type that finished now. */
-export function expiringAfter(before: RetentionFacts, type: BackupType): readonly string[] {
+/** Whether `expiryRuns` would delete WAL. pgBackRest deletes none while it has fewer full backups than it should keep. */
+export function expiresWal(facts: RetentionFacts, label: string | undefined): boolean {
+  if (keepsEarlier(facts)) return true;
+  if (label !== undefined && facts.settings.retention.days !== undefined) return false;
+  const backups = facts.backups.filter((backup) => backup.label !== label);
+  return keptCount({ ...facts, backups }) <= fullsOf<Dated>([...facts.earlier, ...backups]).length;
+}
+
+/** The facts after a good backup of this type that finished now. */
+export function afterBackup(before: RetentionFacts, type: BackupType): RetentionFacts {
   const at = new Date(before.nowMs).toISOString();
   const added: Judged = { label: '', type, started_at: at, finished_at: at, timeline: Infinity, state: 'ok' };
-  return expiringNow({ ...before, backups: [...before.backups, added] });
+  return { ...before, backups: [...before.backups, added] };
 }
 
 /** The labels of the backups that `expiryRuns` would delete. */

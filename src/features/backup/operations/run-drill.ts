@@ -25,15 +25,16 @@ import { ServerExited } from '../../restore/copy/recover.ts';
 import { failureIn, showsDamage, wasStopped } from '../../restore/copy/recovery-log.ts';
 import { type Host, hostOf, postgresProgram } from '../../copies/host.ts';
 import type { CopyState } from '../../restore/records.ts';
-import { WalPath } from '../../repository/coverage.ts';
+import { ownWalOf, segmentBytesOf, WalPath } from '../../repository/coverage.ts';
 import { freeBytes, RESERVE_BYTES } from '../../copies/disk-watch.ts';
 import type { Setup } from '../member/setup.ts';
-import { runAttached } from '../../repository/pgbackrest/run.ts';
+import { runAttached, runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import type { DrillFacts } from '../../repository/status.ts';
 import type { Operation } from './start.ts';
 import type { RestoreRequest } from '../../restore/request.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { withHint } from '../../../postgres/problems.ts';
+import { readBackup } from '../../repository/pgbackrest/catalog.ts';
 
 export interface DrillPlan {
   readonly label: string;
@@ -113,13 +114,25 @@ async function restoreToEnd(operation: Operation, host: Host, plan: DrillPlan): 
   const startedAtMs = clock.bootMs();
   const outcome = await restoredCopy(operation, host, { target: { kind: 'backup', value: plan.label } }).then(
     (server) => replayedUpTo(server, plan),
-    (error: unknown) => {
+    async (error: unknown) => {
       // A drill looks for the programs only after it has extracted the files.
       if (!(error instanceof KornakError) || error.problem.code !== POSTGRES_ERRORS.programsMissing.code) throw error;
+      await readOwnWal(operation, plan.label, parked(host.dataDir, LABEL));
       return { replayed_lsn: '0/0', last_commit_at: null, not_started: withHint(error.problem) };
     },
   );
   return { restore_ms: Math.round(clock.bootMs() - startedAtMs), ...outcome, amcheck: 'skipped', queries: 0 };
+}
+
+/** Fetches the WAL that makes the backup consistent. pgBackRest finds the archive by the control file in `dataDir`. */
+async function readOwnWal({ setup, deadline }: Operation, label: string, dataDir: string): Promise<void> {
+  const repository = await setup.repository();
+  const backup = await readBackup(repository, label, deadline);
+  const [path, { first, last }] = ownWalOf(backup, segmentBytesOf([backup]));
+  for (let number = first; number <= last; number += 1) {
+    const args = ['--no-archive-async', `--pg1-path=${dataDir}`, path.nameOf(number), join(dataDir, 'segment')];
+    await runPgBackRest(repository, { command: 'archive-get', args, deadline });
+  }
 }
 
 async function restoreAndCheck(operation: Operation, host: Host, plan: DrillPlan): Promise<DrillFacts> {
