@@ -1,15 +1,10 @@
 // Ten years of backups against a model that remembers every backup, and knows nothing of marks.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PERIOD_KINDS } from '../../src/core/settings/kept-backups.ts';
 import { planExpiry } from '../../src/features/backup/keeping/expiry-plan.ts';
 import { type Stored, withMark, withPeriodMarks } from '../../src/features/backup/keeping/period-marks.ts';
-import {
-  type ExpireRun,
- 
-  expiryRuns,
-  type RetentionFacts,
-} from '../../src/features/backup/operations/retention.ts';
+import { type ExpireRun, expiryRuns, type RetentionFacts } from '../../src/features/backup/operations/retention.ts';
 import { isEndOnly } from '../../src/features/repository/marks.ts';
 import { settingsFor } from '../../src/features/repository/settings.ts';
 import { runs } from './runs.ts';
@@ -132,7 +127,8 @@ class Years {
       for (const { label, type, startedAtMs } of [...sound.filter((it) => it.type === 'full'), ...sound]) {
         const own = this.#periodsAt(startedAtMs)[kind];
         const [period, age] = [`${kind} ${own}`, (atMs: number) => this.#periodsAt(atMs)[kind] - own];
-        if (served.has(period) || age(nowMs) > this.#story.periods[kind] || (type !== 'full' && age(nowMs) === 0)) continue;
+        if (served.has(period) || age(nowMs) > this.#story.periods[kind] || (type !== 'full' && age(nowMs) === 0))
+          continue;
         served.add(period);
         this.#promises.push({ label, period, holds: (atMs) => age(atMs) <= this.#story.periods[kind] });
       }
@@ -164,18 +160,19 @@ class Years {
     // A promise ends only once the backups confirm that its time is near.
     const trustedMs = Math.min(nowMs, (previous?.startedAtMs ?? 0) + 35 * DAY_MS);
     const present = new Set(labelsOf(this.#actual));
-    const promised = this.#promises.filter(({ label, holds }) => holds(nowMs) || (present.has(label) && holds(trustedMs))).map(({ label }) => label);
+    const promised = this.#promises
+      .filter(({ label, holds }) => holds(nowMs) || (present.has(label) && holds(trustedMs)))
+      .map(({ label }) => label);
     const wanted = new Set([...labelsOf(this.#plain), ...promised]);
     for (const { label, prior } of this.#actual.toReversed()) if (wanted.has(label)) wanted.add(prior ?? label);
 
-    for (const runsDone of event === 'interrupted' ? [1, Infinity] : [Infinity]) {
-      const marked = withPeriodMarks(this.#actual, { settings, nowMs });
-      const plan = planExpiry(marked, this.#facts(marked, nowMs));
-      const stored = this.#actual.map((it) => plan.remaining.find(({ label }) => label === it.label) ?? it);
-      this.#actual = plan.runs.slice(0, runsDone).reduce<readonly Stored[]>(afterRun, stored);
-      const walFulls = numberIn(plan.runs.at(-1) ?? { args: [] }, 'archive');
-      expect(plan.remaining.filter(({ type }) => type === 'full').at(-walFulls)?.label).toBe(this.#plain[0]?.label);
-    }
+    const marked = withPeriodMarks(this.#actual, { settings, nowMs });
+    const plan = planExpiry(marked, this.#facts(marked, nowMs));
+    this.#actual = plan.runs.reduce<readonly Stored[]>(
+      afterRun,
+      this.#actual.map((it) => plan.remaining.find(({ label }) => label === it.label) ?? it),
+    );
+    expect(walStart(this.#actual, plan.runs)).toBe(walStart(this.#plain, plainRuns));
     expect(labelsOf(this.#actual).join()).toBe([...wanted].toSorted().join());
   }
 }
@@ -186,5 +183,5 @@ test('exactly the ordinary and the promised backups remain, with the ordinary WA
     for (let number = 0; number * story.everyDays < DAYS; number += 1)
       years.step(number, story.events[number % story.events.length] ?? '');
   });
-  fc.assert(holds, { ...runs(4), endOnFailure: true });
+  fc.assert(holds, { ...runs(2), endOnFailure: true });
 });

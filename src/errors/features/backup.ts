@@ -311,15 +311,15 @@ export const BACKUP_ERRORS = {
     hint: 'remove the cause, and run "kornakctl backup drill --label {label}"',
   }),
   keptLonger: defineError({
- code: 'KN0159',
- message: 'backup {label} is already kept as "{name}" until {until}',
- hint: 'to shorten that, keep it under another name, and then run "kornakctl backup release --name {name}"',
- }),
+    code: 'KN0159',
+    message: 'backup {label} is already kept as "{name}" until {until}',
+    hint: 'to shorten that, keep it under another name, and then run "kornakctl backup release --name {name}"',
+  }),
   notKept: defineError({
- code: 'KN0168',
- message: 'backup {label} was taken, but may not be kept: {detail}',
- hint: 'run "kornakctl backup keep --label {label} --name {name}"',
- }),
+    code: 'KN0168',
+    message: 'backup {label} was taken, but may not be kept: {detail}',
+    hint: 'run "kornakctl backup keep --label {label} --name {name}"',
+  }),
 
   // Scratch copies and drills.
   noSpace: defineError({

@@ -168,7 +168,10 @@ function lastNumber({ directories }: ArchiveIndex, path: WalPath): number {
 }
 
 /** The WAL that a backup needs to become consistent. */
-export function ownWalOf({ timeline, startSegment, stopSegment }: Backup, segmentBytes: bigint): readonly [WalPath, Span] {
+export function ownWalOf(
+  { timeline, startSegment, stopSegment }: Backup,
+  segmentBytes: bigint,
+): readonly [WalPath, Span] {
   const path = new WalPath({ timeline, history: [] }, segmentBytes);
   return [path, { first: path.numberOf(startSegment), last: path.numberOf(stopSegment) }];
 }

@@ -17,7 +17,9 @@ export function listingOf(
     reasons.has(label) ? { kept: reasons.get(label), verified_at: state.kept_verified?.[label] } : {};
   const bad = new Set([...damagedIn(state), ...(catalog.deleted ?? [])]);
   const isDamaged = (backup: Backup, [oldest = '', newest = '']: readonly string[] = []): boolean =>
-    [backup.label, ...backup.references].some((label) => bad.has(label)) || backup.startSegment < oldest || backup.stopSegment > newest;
+    [backup.label, ...backup.references].some((label) => bad.has(label)) ||
+    backup.startSegment < oldest ||
+    backup.stopSegment > newest;
   const earlier = (catalog.earlier ?? []).flatMap((database) =>
     database.backups.map((backup) => ({
       ...entryOf(backup),

@@ -54,5 +54,9 @@ function deleting(backups: readonly Stored[], expires: readonly string[], withWa
   const fulls = remaining.filter(({ type }) => type === 'full');
   const oldest = fulls.findIndex((backup) => !isEndOnly(backup));
   const wal = withWal && oldest >= 0 ? [`--repo1-retention-archive=${fulls.length - oldest}`] : [];
-  return { remaining, expires, runs: [...roots.map(({ label }) => ({ set: label, args: NO_RETENTION })), { args: [...NO_RETENTION, ...wal] }] };
+  return {
+    remaining,
+    expires,
+    runs: [...roots.map(({ label }) => ({ set: label, args: NO_RETENTION })), { args: [...NO_RETENTION, ...wal] }],
+  };
 }

@@ -4,7 +4,12 @@ import type { Problem } from '../../../errors/problem.ts';
 import { currentMarks, endMs, lastUntil, type Marked, reasonsText } from '../../repository/marks.ts';
 import type { BackupListing } from '../../repository/status.ts';
 
-export type Roster = readonly { readonly label: string; readonly reasons: string; readonly until: string | null; readonly revision: number }[];
+export type Roster = readonly {
+  readonly label: string;
+  readonly reasons: string;
+  readonly until: string | null;
+  readonly revision: number;
+}[];
 
 const LOSSES_NAMED = 5;
 
@@ -21,7 +26,9 @@ function lostIn(roster: Roster, backups: readonly Marked[], nowMs: number): Rost
 export function nextRoster(roster: Roster, backups: readonly Marked[], nowMs: number): Roster {
   const present = backups.flatMap((backup) => {
     const marks = currentMarks(backup, nowMs);
-    return marks.length === 0 ? [] : [{ label: backup.label, reasons: reasonsText(marks), until: lastUntil(marks), revision: revisionOf(backup) }];
+    return marks.length === 0
+      ? []
+      : [{ label: backup.label, reasons: reasonsText(marks), until: lastUntil(marks), revision: revisionOf(backup) }];
   });
   const lost = lostIn(roster, backups, nowMs);
   return [...lost, ...present.filter(({ label }) => !lost.some((entry) => entry.label === label))];

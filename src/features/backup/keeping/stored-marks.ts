@@ -40,7 +40,11 @@ export function differing(stored: readonly Marked[], wanted: readonly Marked[]):
 }
 
 /** Throws KornakError unless the repository shows the new marks afterwards. */
-export async function storeMarks(operation: Operation, stored: readonly Marked[], wanted: readonly Marked[]): Promise<void> {
+export async function storeMarks(
+  operation: Operation,
+  stored: readonly Marked[],
+  wanted: readonly Marked[],
+): Promise<void> {
   const { setup, watcher, deadline } = operation;
   const changed = differing(stored, wanted).map((backup) => {
     const [{ label }, keeping] = [backup, keepingOf(backup)];
@@ -48,7 +52,8 @@ export async function storeMarks(operation: Operation, stored: readonly Marked[]
     return { label, keeping: { ...keeping, revision: Math.max(known, keeping.revision ?? 0) + 1 } };
   });
   if (changed.length === 0) return;
-  for (const { label, keeping } of changed) await annotate(operation, label, `${MARKS_ANNOTATION}=${JSON.stringify(keeping)}`);
+  for (const { label, keeping } of changed)
+    await annotate(operation, label, `${MARKS_ANNOTATION}=${JSON.stringify(keeping)}`);
   const [failed] = differing(allBackupsOf(await readInfo(await setup.repository(), deadline)), changed);
   if (failed !== undefined) {
     const detail = `the repository does not show the new marks of backup ${failed.label}`;

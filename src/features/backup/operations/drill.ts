@@ -110,7 +110,10 @@ async function runAndJudge(
       unrestorable: others,
       ...stamped(setup.state, 'kept_verified', [plan.label]),
     };
-    const limit = facts.not_started === undefined ? '' : ', but checked only its files, because its version of PostgreSQL is not installed';
+    const limit =
+      facts.not_started === undefined
+        ? ''
+        : ', but checked only its files, because its version of PostgreSQL is not installed';
     return [facts, `restore drill of backup ${plan.label} passed on ${findings.member}${limit}`];
   } catch (error) {
     const codes = [BACKUP_ERRORS.corrupt.code, BACKUP_ERRORS.recoveryFailed.code];

@@ -156,8 +156,7 @@ async function prepare(
     const runs = expiryRuns(facts, label);
     return { runs, expires: runs.flatMap(({ set }) => set ?? []) };
   }
-  const plan =
-    label === undefined ? planExpiry(backups, facts) : planDeletion(backups, label, facts);
+  const plan = label === undefined ? planExpiry(backups, facts) : planDeletion(backups, label, facts);
   if (isDryRun === true) return { ...plan, runs: [] };
   await storeMarks(operation, stored, plan.remaining);
   return plan;
