@@ -129,7 +129,21 @@ function listing(): BackupListing {
     repository: 's3://backups/shop',
     stanza: 'shop',
     encrypted: true,
+    before_upgrade: [
+      {
+        ...backup(9_000, 'full'),
+        postgresql_version: 14,
+        end_only: true,
+        kept: [{ kind: 'name', name: 'before-upgrade', until: null }],
+      },
+    ],
     backups: [
+      {
+        ...backup(900, 'full'),
+        end_only: true,
+        verified_at: hoursAgo(100),
+        kept: [{ kind: 'monthly', name: hoursAgo(900).slice(0, 7), until: hoursAgo(-8_000) }],
+      },
       backup(150, 'full'),
       backup(126, 'incr'),
       backup(102, 'diff'),

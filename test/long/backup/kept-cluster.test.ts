@@ -57,8 +57,9 @@ async function rebuilt(backup: object): Promise<TestMember> {
     mkdirSync(`${root}/${version}`);
     symlinkSync(binDirOf(version) ?? '', `${root}/${version}/bin`);
   }
-  const more = () => ({ bootstrap: null, postgresql: { bin_dir: `${root}/15/bin` }, kornak: { backup } });
+  const more = () => ({ bootstrap: null, kornak: { backup } });
   const cluster = await ownCluster({ members: ['x'], more });
+  await cluster.member('x').edit({ postgresql: { bin_dir: `${root}/15/bin` } });
   cluster.startAll();
   await until('the agent is registered', async () => (await cluster.storeDump()).includes('/members/x {"'));
   await restore(cluster.member('x'), '--latest', '--take-over-archive');

@@ -69,6 +69,14 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     await inspectAll(page, 'healthy');
   });
 
+  test('say why each kept backup is kept, until when, and how much room they take', async () => {
+    const { page } = await visit(withFeatures(new MockCluster()));
+    await openPage(page, 'Backups');
+    for (const text of ['"before-upgrade"', 'You release it', 'with PostgreSQL 14', /^monthly \d/, /GB, not counting/])
+      await page.getByText(text).waitFor();
+    await inspect(page, 'kept-backups');
+  });
+
   test('show the availability, and each outage of the last 24 hours', async () => {
     const cluster = withFeatures(new MockCluster());
     const rejected =

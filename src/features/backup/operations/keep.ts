@@ -140,9 +140,10 @@ function effectOf(
   return {
     released: differing(wanted, stored).map((backup) => {
       const reasons = kept.get(backup.label);
+      const unchanged = wanted.filter(({ label }) => label === backup.label).flatMap((it) => keepingOf(it).marks);
       return {
         label: backup.label,
-        was_kept_as: reasonsText(currentMarks(backup, nowMs)),
+        was_kept_as: reasonsText(currentMarks(backup, nowMs).filter((mark) => !unchanged.includes(mark))),
         ...(reasons && { still_kept: { as: reasonsText(reasons), until: lastUntil(reasons) } }),
       };
     }),

@@ -140,7 +140,9 @@ async function eitherSource(
   }
   if (other !== undefined) return combinedSource(one.source, other.source, chainIn(host, purposeOf(request)));
   if (request.target?.kind === 'latest' && request.inspect !== true) assertNothingHidden(probes, one.name);
-  const skipped = probes.filter((each) => each !== one).map(skippedNote);
+  // The end of a backup needs nothing from a repository that was read and lacks that backup.
+  const matters = (each: Probe): boolean => 'problem' in each || request.target?.kind !== 'backup';
+  const skipped = probes.filter((each) => each !== one && matters(each)).map(skippedNote);
   return { ...one.source, notes: [...(one.source.notes ?? []), ...skipped] };
 }
 
