@@ -1,5 +1,4 @@
 // Kept backups through the life of a cluster, in a directory and in a bucket.
-import { mkdirSync, symlinkSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { backupSettings } from '../../../lab/backup/repository.ts';
 import { REPOSITORY_NAMES } from '../../../src/config/features/backup.ts';
@@ -18,7 +17,7 @@ import { type TestCluster, type TestMember, until } from '../../support/kornak-c
 import { valueAt } from '../../support/lone-server.ts';
 import { clusterOn, lacksVersion, startUpgrade, upgrade } from '../../support/major-upgrade.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
-import { ctl, orderCount, restore, scratchDirectory } from '../../support/restores.ts';
+import { ctl, orderCount, restore } from '../../support/restores.ts';
 import { hasServer, startMinio } from '../../support/storage-servers.ts';
 
 const ORDER = 'insert into orders default values';
@@ -50,28 +49,23 @@ async function expectKept(primary: TestMember): Promise<void> {
   }
 }
 
-/** New members without the settings. Both versions are installed side by side, as on Debian. */
+/** A new member without the yearly retention, and without a record of the upgrade. */
 async function rebuilt(backup: object): Promise<TestMember> {
-  const root = scratchDirectory();
-  for (const version of [14, 15]) {
-    mkdirSync(`${root}/${version}`);
-    symlinkSync(binDirOf(version) ?? '', `${root}/${version}/bin`);
-  }
   const more = () => ({ bootstrap: null, kornak: { backup } });
   const cluster = await ownCluster({ members: ['x'], more });
-  await cluster.member('x').edit({ postgresql: { bin_dir: `${root}/15/bin` } });
+  await cluster.member('x').edit({ postgresql: { bin_dir: binDirOf(14) } });
   cluster.startAll();
   await until('the agent is registered', async () => (await cluster.storeDump()).includes('/members/x {"'));
   await restore(cluster.member('x'), '--latest', '--take-over-archive');
   return cluster.healthy();
 }
 
-const isSkipped = !HAS_PGBACKREST || !HAS_NEWEST_PGBACKREST || !hasServer('minio') || lacksVersion(14, 15);
+const isSkipped = !HAS_PGBACKREST || !HAS_NEWEST_PGBACKREST || !hasServer('minio') || lacksVersion(13, 14);
 
 describe.skipIf(isSkipped).each(['pgbackrest', NEWEST_PGBACKREST])('with %s', { timeout: 900_000 }, (program) => {
   test('a backup from timeline 3 restores after two failovers, a restore, a major upgrade and a rebuild', async () => {
     const { s3 } = await startMinio();
-    const cluster = await clusterOn(14, { members: ['a', 'b'], dcs: { synchronous_mode: true, kornak: {} } });
+    const cluster = await clusterOn(13, { members: ['a', 'b'], dcs: { synchronous_mode: true, kornak: {} } });
     const second = { repository: { s3 }, schedule: OFF, retention: ORDINARY };
     const backup = await backupSettings(cluster, { program, retention: ORDINARY, second });
     for (const member of cluster.members) await member.edit({ kornak: { backup } });
@@ -96,7 +90,7 @@ describe.skipIf(isSkipped).each(['pgbackrest', NEWEST_PGBACKREST])('with %s', { 
     await backupsReady(primary);
     for (const repo of REPOSITORY_NAMES) await ctl(primary, 'backup', 'create', '--repo', repo, '--type', 'diff');
 
-    expect((await (await startUpgrade(primary, 15))()).problem).toBeUndefined();
+    expect((await (await startUpgrade(primary, 14))()).problem).toBeUndefined();
     await upgrade(primary, '--finish');
     await until(
       'the backup after the upgrade has ended',

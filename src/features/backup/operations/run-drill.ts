@@ -7,11 +7,11 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import { realPath } from '../../../postgres/control/find-postmaster.ts';
-import { directoryVersion } from '../../../postgres/data/data-directory.ts';
-import { reasonOf } from '../../../postgres/job-failure.ts';
-import { NO_TEMP_FILE_LIMIT, sessionOptions } from '../../../postgres/sql/session-settings.ts';
-import { type SqlPlace, withConnection } from '../../../postgres/sql/sql-connection.ts';
+import { realPath } from '../../../postgres/access/processes/find-postmaster.ts';
+import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
+import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
+import { NO_TEMP_FILE_LIMIT, sessionOptions } from '../../../postgres/access/sql/session-settings.ts';
+import { type SqlPlace, withConnection } from '../../../postgres/access/sql/sql-connection.ts';
 import { type Deadline, isOver, remainingMs } from '../../../system/deadline.ts';
 import { removeTree } from '../../../system/file-tree.ts';
 import { lastLines } from '../../../system/run-program.ts';
@@ -33,7 +33,7 @@ import type { DrillFacts } from '../../repository/status.ts';
 import type { Operation } from './start.ts';
 import type { RestoreRequest } from '../../restore/request.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
-import { withHint } from '../../../postgres/problems.ts';
+import { withHint } from '../../../postgres/access/base/problems.ts';
 import { readBackup } from '../../repository/pgbackrest/catalog.ts';
 
 export interface DrillPlan {
