@@ -14,10 +14,14 @@ import type { BackupContext } from './member/setup.ts';
 import { SCHEDULES } from './operations/automatic.ts';
 import { retentionProblem } from './operations/expire.ts';
 import { runningJobs, type Service, type Services } from './operations/start.ts';
-import { recordAt } from './records.ts';
+import { recordAt, type RepositoryState } from './records.ts';
 import { aboutSecond, withSecondHint } from '../repository/second-texts.ts';
 import type { BackupStatus, MemberReadiness } from '../repository/status.ts';
 import { timelineOf } from '../repository/archive-index.ts';
+import { isGood } from './operations/choices.ts';
+import { lossProblem, marksProblem } from './keeping/roster.ts';
+import { allBackupsOf } from '../repository/pgbackrest/info.ts';
+import { olderAgentProblem } from '../../core/settings/kept-backups.ts';
 
 export function emptyStatus(member: string): BackupStatus {
   const runs = { last_attempt: null, last_verify: null, last_drill: null, last_successful_drill: null };
@@ -67,12 +71,31 @@ function foreignTimelineProblem({ watcher: { inspection, progress, facts } }: Se
   return later.length === 0 ? undefined : BACKUP_ERRORS.foreignTimeline({ timelines: later.join(', '), own });
 }
 
+/** The next backup's turn must not hide a failure. */
+function untestedProblem(state: RepositoryState): Problem | undefined {
+  const { kept = [], kept_tried: tried = {}, kept_verified: verified = {}, last_kept_drill: last } = state;
+  const label = kept.map((entry) => entry.label).find((each) => (tried[each] ?? '') > (verified[each] ?? ''));
+  if (label === undefined) return undefined;
+  const problem = last?.label === label ? last.problem : undefined;
+  return BACKUP_ERRORS.keptUntested({ label, detail: problem?.message ?? `see the events after ${tried[label]}` });
+}
+
+function keptProblems({ setup, watcher: { inspection } }: Service): readonly (Problem | undefined)[] {
+  if (inspection === undefined) return [];
+  return [
+    lossProblem(inspection.kept, inspection.listing, Date.now()),
+    marksProblem(inspection.kept, allBackupsOf(inspection.catalog), Date.now()),
+    inspection.kept.length > 0 ? olderAgentProblem(setup.context.cluster().view) : undefined,
+    untestedProblem(setup.state),
+  ];
+}
+
 function problemsOf(service: Service, members: readonly MemberReadiness[]): readonly Problem[] {
   const { setup, watcher } = service;
   const { last_attempt: attempt, last_verify: verify, last_drill: drill } = setup.state;
   const { backups = [], gaps = [] } = watcher.inspection?.coverage ?? {};
   const uncovered = gaps.filter((gap) => !gap.is_covered);
-  const isWithoutBackup = watcher.inspection !== undefined && !backups.some(({ state }) => state === 'ok');
+  const isWithoutBackup = watcher.inspection !== undefined && !backups.some(isGood);
   return [
     watcher.problem,
     watcher.archiveProblem,
@@ -82,6 +105,7 @@ function problemsOf(service: Service, members: readonly MemberReadiness[]): read
     ...Object.entries({ backup: attempt, verification: verify, drill }).map(
       ([kind, run]) => run?.problem && { ...run.problem, message: `the last ${kind} failed: ${run.problem.message}` },
     ),
+    ...keptProblems(service),
     watcher.scanProblem,
     foreignTimelineProblem(service),
     retentionProblem(service, Date.now()),
@@ -124,7 +148,7 @@ function repositoryStatus(service: Service): BackupStatus {
     problems: problemsOf(service, members),
     members,
     listing,
-    last_backup: listing?.backups.findLast((backup) => backup.state === 'ok') ?? null,
+    last_backup: listing?.backups.findLast(isGood) ?? null,
     last_attempt,
     last_verify,
     last_drill,
