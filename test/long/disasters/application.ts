@@ -7,7 +7,7 @@ export const PASSPHRASE = 'correct horse';
 export const SHOP = `databases: {shop: {owner: shop}}
 backup:
   repository: {path: /mnt/backups}
-  passphrase: {secret: passphrase}
+  passphrase: {secret: backup-passphrase}
   schedule: {full: 'off', diff: 'off'}
 `;
 /** For the page's command that gives ca.crt to the application. */
@@ -17,7 +17,7 @@ export const LOCAL_APPLICATION = { 'app:/etc/shop': '/etc/shop' };
 export async function installShop(lab: SetupLab, file: string): Promise<Client> {
   const { operator } = lab;
   await operator.run(
-    `mkdir -p /media/safe /etc/shop shop.secrets; tee {/media/safe,shop.secrets}/passphrase`,
+    `mkdir -p /media/safe /etc/shop shop.secrets; tee {/media/safe,shop.secrets}/backup-passphrase`,
     PASSPHRASE,
   );
   const { url } = lab.client(await lab.apply(file));

@@ -23,7 +23,7 @@ export function lostSecretsCases(installed: () => Installation, file: string): v
   it('takes the cluster over without a failed commit or a changed password', async () => {
     await lab.operator.run('rm cluster.yml');
     await runSection(lab.room, 'The cluster file and the secrets are lost', LOCAL_APPLICATION);
-    expect(await lab.operator.run('cat cluster.yml shop.secrets/passphrase')).toBe(file + PASSPHRASE);
+    expect(await lab.operator.run('cat cluster.yml shop.secrets/backup-passphrase')).toBe(file + PASSPHRASE);
     await lab.operator.run(
       'test ! -e shop.secrets/users; cp shop.secrets/ca.crt /etc/shop/new; mv /etc/shop/{new,ca.crt}',
     );

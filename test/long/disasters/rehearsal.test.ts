@@ -7,7 +7,10 @@ import { archiveNow, asSuperuser, installShop, LOCAL_APPLICATION, PORTS, SHOP } 
 import { installRelease } from './install-release.ts';
 import { runSection } from './page.ts';
 
-const REHEARSAL = clusterFile([2], 'backup: {repository: {path: /mnt/backups}, passphrase: {secret: passphrase}}\n');
+const REHEARSAL = clusterFile(
+  [2],
+  'backup: {repository: {path: /mnt/backups}, passphrase: {secret: backup-passphrase}}\n',
+);
 const APPLY = `kornakctl setup apply rehearsal.yml --force --package ${LAB_PACKAGE}`;
 const SUBSCRIBE = `CREATE SUBSCRIPTION feed CONNECTION 'host=/nonexistent' PUBLICATION feed WITH (connect = false);
   ALTER SUBSCRIPTION feed ENABLE`;
@@ -49,7 +52,7 @@ describe.skipIf(isUnavailable)('a cluster and a repository of Kornak 0.3.0', { t
   afterAll(() => lab.remove());
 
   it.each([
-    ['a wrong passphrase', REHEARSAL.replace('secret: passphrase', 'secret: wrong'), '', 'KN0122'],
+    ['a wrong passphrase', REHEARSAL.replace('secret: backup-passphrase', 'secret: wrong'), '', 'KN0122'],
     ['an empty repository', REHEARSAL.replace('/mnt/backups', '/media'), '', 'KN2712'],
     ["another cluster's repository", REHEARSAL.replace('shop', 'blog'), '', 'KN2713'],
     ['a time before the first backup', REHEARSAL, '--to-time "2020-01-01 00:00"', 'KN0211'],
