@@ -40,8 +40,7 @@ export function haproxyFiles(host: Host, blueprint: Blueprint): readonly Managed
     socketGroup: 'postgres',
     statusSocket: runsGate(host, blueprint) ? STATUS_SOCKET : undefined,
     caFile: PATHS.authority,
-    // An adopted cluster may have its own restapi.ciphers, or still run Patroni.
-    checksWithTls12: spec.adopt === undefined,
+    checksWithTls12: gainsFromTls12(host, blueprint),
     hasRouter: true,
     health: { ...spec.proxy, address: host.address, member: nodes.find(({ name }) => name === host.name)?.name },
     hasSeveralSites: nodes.some(({ site }) => site !== host.site),
@@ -74,6 +73,15 @@ export function haproxyFiles(host: Host, blueprint: Blueprint): readonly Managed
       ...KEEP_RUNNING.filter((line) => !line.startsWith('Limit')),
     ]),
   ];
+}
+
+/**
+ * From 3.2, HAProxy resumes no session in a check. `setup render` knows no version, and assumes one of Debian's, which do.
+ * An adopted cluster may have its own restapi.ciphers, or still run Patroni.
+ */
+function gainsFromTls12({ name }: Host, { spec, versions }: Blueprint): boolean {
+  const version = versions?.get(name)?.get('haproxy');
+  return spec.adopt === undefined && (version === undefined || !isAtLeast(version, '3.2'));
 }
 
 export function pgbouncerFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {

@@ -19,8 +19,10 @@ import { blueprintOf, specOf } from '../../unit/setup/fixtures.ts';
 
 const WAIT = { timeout: 10_000 };
 
-function renderedOptions(spec = specOf([1])): string {
-  const [file] = spec.hosts.flatMap((host) => haproxyFiles(host, blueprintOf(spec)));
+function renderedOptions(spec = specOf([1]), version?: string): string {
+  const packages = new Map(version === undefined ? [] : [['haproxy', version]]);
+  const versions = new Map(spec.hosts.map(({ name }) => [name, packages]));
+  const [file] = spec.hosts.flatMap((host) => haproxyFiles(host, { ...blueprintOf(spec), versions }));
   return /setenv KORNAK_SERVER_OPTIONS .*/.exec(file?.content ?? '')?.[0] ?? '';
 }
 
@@ -89,4 +91,10 @@ test.skipIf(programsMissing('haproxy'))("they also pass on a host whose OpenSSL'
 test('the checks of an adopted cluster may use any version of TLS', () => {
   const spec = specOf([1]);
   expect(renderedOptions({ ...spec, adopt: { hasRestTls: true } as never })).toMatch(/verify required ca-file \S+"$/);
+});
+
+test('the checks are limited to TLS 1.2 unless HAProxy is known to gain nothing from it', () => {
+  const versions = [undefined, '2.6.12', '3.0.11', '3.2.0', '3.10.1'];
+  const limited = versions.filter((version) => renderedOptions(specOf([1]), version).includes('TLSv1.2'));
+  expect(limited).toEqual([undefined, '2.6.12', '3.0.11']);
 });

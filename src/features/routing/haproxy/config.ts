@@ -38,7 +38,7 @@ export interface HaproxyOptions extends WaitOptions {
   readonly caFile?: string | undefined;
   /** A PEM file with a certificate and its key, for a REST API that requires client certificates. */
   readonly clientCertFile?: string | undefined;
-  /** Every member's REST API is known to accept TLS 1.2. */
+  /** Every member's REST API is known to accept TLS 1.2, and HAProxy resumes the sessions of its checks. */
   readonly checksWithTls12?: boolean | undefined;
   /** A router marks a new primary as up at once, so servers that are down need no faster checks. */
   readonly hasRouter?: boolean | undefined;
