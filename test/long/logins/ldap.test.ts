@@ -96,6 +96,14 @@ describe.skipIf(installedMissing() ?? programsMissing('slapd'))('staff logins wi
     expect(await cluster.sql(cluster.url(primary.address, 6432), 'SELECT session_user')).toBe('shop');
   });
 
+  test('a password that a person sets in PostgreSQL does not replace the directory', async () => {
+    await primary.sql("SET ROLE alice; ALTER ROLE alice PASSWORD 'my-own'");
+    expect(await login('alice', 5000, 'my-own')).toContain('LDAP authentication failed');
+    expect(await login('alice', 6432, 'my-own')).toMatch(/^psql: error/);
+    const { stderr } = await primary.try('PGPASSWORD=my-own psql -Xw -h 127.0.0.1 -U alice -c SELECT shop');
+    expect(stderr).toContain('pg_hba.conf rejects connection');
+  });
+
   test("a bind password is in PostgreSQL's log, but not in what Kornak shows", async () => {
     expect(await login('carol', 5000)).toBe('carol');
     expect(await login('carol', 5000, 'wrong')).toContain('LDAP authentication failed');
