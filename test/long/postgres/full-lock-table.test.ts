@@ -29,7 +29,13 @@ describeVersions(SUPPORTED_VERSIONS, 'a full lock table on PostgreSQL %i', (vers
       migration.query('select count(pg_advisory_lock(n)) from generate_series(1, 1000000) n'),
     ).rejects.toMatchObject({ code: '53200' });
 
-    expect(await a.server.applySettings({ ...settings, syncNames: 'b' }, 5_000)).toEqual({ kind: 'done', facts: {} });
+    // A session loses a reload that arrives within a statement, because checking the settings then needs a lock. So the leader
+    // repeats it until the status has the new names.
+    const reloaded = async () => {
+      expect(await a.server.applySettings({ ...settings, syncNames: 'b' }, 5_000)).toEqual({ kind: 'done', facts: {} });
+      return (await a.primaryStatus()).sync.names;
+    };
+    await expect.poll(reloaded, { timeout: 20_000, interval: 1_000 }).toBe('b');
     await expect
       .poll(() => a.primaryStatus(), { timeout: 20_000 })
       .toMatchObject({
