@@ -154,7 +154,7 @@ class Years {
   #expire(event: string, nowMs: number): void {
     const settings = this.#settings[event === 'without settings' ? 'ordinary' : 'all'];
     if (settings === this.#settings.all) this.#promise(nowMs);
-    const [previous] = this.#plain.filter(({ type }) => type === 'full').slice(-2);
+    const previous = this.#plain.filter(({ type }) => type === 'full').at(-2);
     const plainRuns = expiryRuns(this.#facts(this.#plain, nowMs), undefined);
     this.#plain = plainRuns.reduce(afterRun, this.#plain);
     // A promise ends only once the backups confirm that its time is near.

@@ -114,3 +114,11 @@ export function stamped(
 export function damagedIn({ damaged = [], unrestorable = [] }: Partial<RepositoryState>): readonly string[] {
   return [...damaged, ...unrestorable];
 }
+
+/** The last drill of this kept backup has not succeeded. */
+export function hasFailedDrill(
+  { kept_tried: tried, kept_verified: verified }: RepositoryState,
+  label: string,
+): boolean {
+  return (tried?.[label] ?? '') > (verified?.[label] ?? '');
+}

@@ -14,7 +14,7 @@ import type { BackupContext } from './member/setup.ts';
 import { SCHEDULES } from './operations/automatic.ts';
 import { retentionProblem } from './operations/expire.ts';
 import { runningJobs, type Service, type Services } from './operations/start.ts';
-import { recordAt, type RepositoryState } from './records.ts';
+import { hasFailedDrill, recordAt, type RepositoryState } from './records.ts';
 import { aboutSecond, withSecondHint } from '../repository/second-texts.ts';
 import type { BackupStatus, MemberReadiness } from '../repository/status.ts';
 import { timelineOf } from '../repository/archive-index.ts';
@@ -73,8 +73,8 @@ function foreignTimelineProblem({ watcher: { inspection, progress, facts } }: Se
 
 /** The next backup's turn must not hide a failure. */
 function untestedProblem(state: RepositoryState): Problem | undefined {
-  const { kept = [], kept_tried: tried = {}, kept_verified: verified = {}, last_kept_drill: last } = state;
-  const label = kept.map((entry) => entry.label).find((each) => (tried[each] ?? '') > (verified[each] ?? ''));
+  const { kept = [], kept_tried: tried = {}, last_kept_drill: last } = state;
+  const label = kept.map((entry) => entry.label).find((each) => hasFailedDrill(state, each));
   if (label === undefined) return undefined;
   const problem = last?.label === label ? last.problem : undefined;
   return BACKUP_ERRORS.keptUntested({ label, detail: problem?.message ?? `see the events after ${tried[label]}` });

@@ -199,7 +199,11 @@ describe.skipIf(isSkipped).each(['pgbackrest', NEWEST_PGBACKREST])('with %s', { 
     expect(await pg.problems()).toEqual([]);
 
     const other = await pg.backUp('diff', 'other');
+    await keepBackup(operation, { label: other.label, name: 'third', until: null });
     await pg.pgbackrest('expire', `--set=${other.label}`);
+    await expect(releaseBackups(operation, { name: 'other', isDryRun: false })).rejects.toMatchObject(
+      failure('KN0157'),
+    );
     expect(await pg.problems()).toEqual(['KN0157']);
   });
 

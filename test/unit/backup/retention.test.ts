@@ -104,6 +104,7 @@ describe('with a kept backup', () => {
 
   test('a clock that jumps ahead does not end its mark', () => {
     expect(plan(factsOn(400, [8, 400], { retention })).expires).toEqual(['8F']);
+    expect(plan(factsOn(401, [400], { retention })).expires).toEqual([]);
     expect(plan(factsOn(101, [94, 101], { retention })).expires).toEqual(['0F', '94F']);
   });
 

@@ -17,7 +17,7 @@ const TRUSTED_MS = 35 * 86_400_000;
 
 /** A clock that jumps ahead makes a backup due, and would end years of marks. So the full backup before the newest limits the time. */
 function trustedNowMs({ earlier, backups, nowMs }: RetentionFacts): number {
-  const [previous] = [...earlier, ...backups].filter(({ type }) => type === 'full').slice(-2);
+  const previous = [...earlier, ...backups].filter(({ type }) => type === 'full').at(-2);
   return Math.min(nowMs, (previous === undefined ? 0 : Date.parse(previous.finished_at)) + TRUSTED_MS);
 }
 

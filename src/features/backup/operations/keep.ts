@@ -109,14 +109,19 @@ export async function releaseBackups(operation: Operation, request: ReleaseReque
   if (!isDryRun) await refreshList(operation);
   const inspection = await watcher.inspect();
   const [stored, facts] = [storedIn(inspection), await retentionFacts(operation, inspection.listing)];
-  const gone = (setup.state.kept ?? [])
-    .filter((entry) => (name === undefined ? entry.label === label : entry.reasons.includes(`"${name}"`)))
+  const roster = setup.state.kept ?? [];
+  const gone = roster
+    .filter((entry) => (name === undefined ? entry.label === label : entry.reasons === `"${name}"`))
     .map((entry) => entry.label)
     .filter((each) => !stored.some((backup) => backup.label === each));
+  const wanted = stored.map((backup) => released(backup, request, facts));
+  const others = roster.filter((entry) => !gone.includes(entry.label));
+  // Only a label gives up all of a backup's marks. Any other release must not make a loss look intended.
+  const obstacle = label === undefined ? expiryObstacle(others, stored, facts.nowMs) : undefined;
+  if (obstacle !== undefined) throw new KornakError(obstacle);
   const called = name ?? label;
   if (called !== undefined && gone.length === 0 && !stored.some((backup) => isCalled(backup, called)))
     throw new KornakError(BACKUP_ERRORS.unknownBackup({ label: called }));
-  const wanted = stored.map((backup) => released(backup, request, facts));
   const result = { ...effectOf(stored, wanted, facts), gone, dry_run: isDryRun };
   const labels = [...gone, ...result.released.map((each) => each.label)];
   if (isDryRun || labels.length === 0) return result;

@@ -8,7 +8,7 @@ import type { Operation } from './start.ts';
 import { recorded } from './recorded.ts';
 import { keepReasons } from '../../repository/marks.ts';
 import { allBackupsOf } from '../../repository/pgbackrest/info.ts';
-import { stamped } from '../records.ts';
+import { hasFailedDrill, stamped } from '../records.ts';
 
 const NAMES_MAX = 100;
 const NAMES_SHOWN = 5;
@@ -60,7 +60,9 @@ export function verify(operation: Operation): Promise<VerifyResult> {
     const coverage = coverageOf(after.catalog, { archivedLsn: after.archivedLsn });
     if (coverage.gaps.length > 0)
       throw new KornakError(BACKUP_ERRORS.walMissing({ detail: gapsToText(coverage.gaps) }));
-    findings.state = { damaged, ...stamped(setup.state, 'kept_verified', [...report.validBackups]) };
+    // Right checksums do not show that a backup starts.
+    const verified = [...report.validBackups].filter((label) => !hasFailedDrill(setup.state, label));
+    findings.state = { damaged, ...stamped(setup.state, 'kept_verified', verified) };
     const result = { backups: checked.length, wal_segments: report.segments };
     return [result, `verified ${result.backups} backups and ${result.wal_segments} WAL segments`];
   });
