@@ -132,15 +132,15 @@ async function tryServerSettings(
 
 /** One warning for each member and changed setting that the member's local configuration overrides. Patroni members cannot report this. */
 export async function overrideWarnings({ cluster, view, paths }: Change, client: Client): Promise<readonly Warning[]> {
-  const settings = [...new Set(paths.filter((path) => path.startsWith('postgresql.')).map(overriddenUnit))];
+  const settings = [...new Set(paths.filter((path) => /^(postgresql|kornak)\./.test(path)).map(overriddenUnit))];
   if (settings.length === 0) return [];
   const members = view.members.filter(({ data }) => data.kornak !== undefined);
   return (await Promise.all(members.map((member) => warningsFor(member, cluster, settings, client)))).flat();
 }
 
-/** Parameters are merged one by one. Any other local key of `postgresql` replaces the shared key with everything below it. */
+/** Parameters and Kornak's settings are merged one by one. Any other local key of `postgresql` replaces the shared key with everything below it. */
 function overriddenUnit(path: string): string {
-  return path.startsWith('postgresql.parameters.') ? path : path.split('.', 2).join('.');
+  return /^(postgresql\.parameters|kornak)\./.test(path) ? path : path.split('.', 2).join('.');
 }
 
 async function warningsFor(
