@@ -78,6 +78,10 @@ function cancellationOf({ operations }: ClusterReading, parent: string | undefin
 function changeSince(before: ClusterView, view: ClusterView): string | undefined {
   if (view.leader?.name !== before.leader?.name) return `${before.leader?.name} lost the leader lock`;
   if (view.config.value?.paused === true && before.config.value?.paused !== true) return 'the cluster was paused';
+  return lostStandby(before, view);
+}
+
+function lostStandby(before: ClusterView, view: ClusterView): string | undefined {
   // An unfit leader should hand over in any case.
   if (leaderMember(view)?.data.kornak?.unfit !== undefined) return undefined;
   const ready = readyStandbys(view);

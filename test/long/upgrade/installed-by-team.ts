@@ -55,7 +55,8 @@ export function testTeamUpgrade(version: '0.7.0' | '0.8.0'): void {
       // The hosts do not know who applied their file, which must not make an edit look outdated.
       const edit = `echo 'postgresql: {parameters: {work_mem: 9MB}}' >> cluster.yml`;
       const plan = await inClone(`${edit}; kornakctl setup plan cluster.yml --exit-code --package ${LAB_PACKAGE}`);
-      expect.soft(plan, plan.stderr).toMatchObject({ code: 3, stdout: expect.stringContaining('work_mem') });
+      expect.soft(plan.code, plan.stderr).toBe(3);
+      expect.soft(plan.stdout).toContain('work_mem');
       expect.soft(plan.stdout).not.toMatch(/will refuse|cannot tell whether/);
       await inClone('git checkout cluster.yml');
 
