@@ -36,6 +36,8 @@ test.skipIf(busyShopMissing() !== undefined)('ordinary work raises no alert', OP
   const { shop, ctl, keep, load } = await recordedShop('history-shop-day', SIZE);
   const primary = await shop.cluster.primary();
   await primary.sql('SET ROLE shop; CREATE TABLE imported (id int, line text)');
+  // Without any backup, backup_too_old would rightly fire.
+  await ctl('backup create');
   await shop.settle();
   await shop.warm();
   await shop.limitDisks(RENTED_DISK);
@@ -44,7 +46,7 @@ test.skipIf(busyShopMissing() !== undefined)('ordinary work raises no alert', OP
     calm: () => Promise.resolve(''),
     report: () => runJob(shop, REPORT),
     'bulk-load': () => runJob(shop, BULK_LOAD),
-    backup: () => ctl('backup create'),
+    backup: () => ctl('backup create --type full'),
     settings: () => ctl('edit-config --force -p work_mem=9MB'),
     switchover: () => ctl('switchover --force'),
   };
