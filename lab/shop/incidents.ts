@@ -12,7 +12,7 @@ export interface Shop {
 /** In the shop's statements as a value and in a comment. No history may contain it. */
 export const PRIVATE_VALUE = 'card-4111';
 
-const SQL_MS = 60_000;
+const SQL_MS = 120_000;
 const INDEX = 'CREATE INDEX baskets_customer ON baskets (customer_id)';
 const PRICE = 'SELECT price FROM products WHERE id = 1';
 const REPORT = `SELECT count(*) AS "<b>pairs</b>" FROM products a, baskets b, baskets c WHERE a.id + b.id < c.id AND a.name <> '${PRIVATE_VALUE}'`;

@@ -34,7 +34,9 @@ test('one alert lasts through two incidents and a restart of the agent', { timeo
   await primary.exited();
   primary.start();
   await lock;
-  expect.soft((await primary.api('/kornak/monitor/status')).text).toContain('4 requests wait at a time');
+  expect
+    .soft((await primary.api('/kornak/monitor/status')).text)
+    .toMatch(/requests wait at a time.*A lock held by migrate .* blocked up to 4 sessions/);
   expect.soft(sent().map(({ status }) => status)).not.toContain('resolved');
 
   await until('the alert is resolved', () => sent().at(-1)?.status === 'resolved', 90_000);
