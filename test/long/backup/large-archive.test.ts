@@ -2,7 +2,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { StandInBucket } from '../../../lab/backup/stand-in-bucket.ts';
 import { selfSigned } from '../../../src/features/backup/operations/certificate.ts';
-import { expiringAfter, expiryRuns } from '../../../src/features/backup/operations/retention.ts';
+import { afterBackup, expiringNow, expiryRuns } from '../../../src/features/backup/operations/retention.ts';
 import { within } from '../../../src/features/copies/host.ts';
 import { readCatalog } from '../../../src/features/repository/archive-scanner.ts';
 import { coverageOf } from '../../../src/features/repository/coverage.ts';
@@ -77,7 +77,7 @@ describe.skipIf(!HAS_PGBACKREST || !HAS_NEWEST_PGBACKREST)('with pgBackRest inst
       const left = new Set((await facts()).backups.map(({ label }) => label));
       const gone = before.backups.map(({ label }) => label).filter((label) => !left.has(label));
       expect(gone).toHaveLength(2);
-      expect(expiringAfter(before, type)).toEqual(gone);
+      expect(expiringNow(afterBackup(before, type))).toEqual(gone);
     }
   });
 });
