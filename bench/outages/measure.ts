@@ -7,13 +7,13 @@ import { type ProductName, PRODUCTS } from '../../src/local/cluster/product.ts';
 import type { Journal } from '../journal.ts';
 import { secondsText } from '../summary.ts';
 import { traceText } from '../trace.ts';
-import { type Moment, observeOutage, OUTAGES } from './once.ts';
+import { type Circumstances, type Moment, observeOutage, OUTAGES } from './once.ts';
 import { openShop, type Subject } from './shop.ts';
 import { type OutageResult, outageTables, TITLES } from './tables.ts';
 
 interface OutageOrder {
   readonly products: readonly ProductName[];
-  /** The power cuts. There are a quarter as many of each other outage. */
+  /** The power cuts. There are a quarter as many of each other outage, and of cuts with etcd's leader. */
   readonly runs: number;
   readonly peerRuns: number;
   /** Ids of the outages; empty: all. */
@@ -26,7 +26,7 @@ interface OutageOrder {
   readonly say: (line: string) => void;
 }
 
-type Round = readonly [keyof typeof OUTAGES, Moment];
+type Round = readonly [keyof typeof OUTAGES, Moment, Circumstances['etcdLeaderOn']?];
 
 interface Schedule {
   readonly subject: Subject;
@@ -51,26 +51,33 @@ function repeated(times: number, ...rounds: readonly Round[]): readonly Round[] 
 
 function schedulesOf({ products, runs, peerRuns, baseline, addsPlain }: OutageOrder): readonly Schedule[] {
   const cuts = repeated(runs / 2, ['power', 'settled'], ['power', 'recovered']);
+  const doubleCuts = repeated(runs / 4, ['power', 'recovered', 'leader']);
   const planned = repeated(runs / 4, ['switchover', 'recovered']);
   const kills = repeated(runs / 4, ['killed', 'recovered']);
   const schedules: Schedule[] = [];
   if (baseline !== undefined)
     schedules.push({
       subject: { title: TITLES.baseline, hasBucket: true, checkout: baseline },
-      rounds: [...planned, ...cuts],
+      rounds: [...planned, ...cuts, ...doubleCuts],
     });
   if (products.includes('kornak'))
-    schedules.push({ subject: { title: TITLES.own, hasBucket: true }, rounds: [...planned, ...cuts, ...kills] });
+    schedules.push({
+      subject: { title: TITLES.own, hasBucket: true },
+      rounds: [...planned, ...cuts, ...doubleCuts, ...kills],
+    });
   if (addsPlain)
     schedules.push({
       subject: { title: TITLES.plain, hasBucket: false },
       rounds: repeated(runs / 2, ['power', 'recovered']),
     });
-  // Patroni takes no backups, and leaves etcd's leader alone.
+  // Patroni takes no backups, and does not move etcd's leader.
   if (products.includes('patroni'))
     schedules.push({
       subject: { title: TITLES.peer, hasBucket: false, patroni: DEFAULT_TIMINGS },
-      rounds: [...repeated(peerRuns, ['power', 'recovered']), ...repeated(peerRuns, ['killed', 'recovered'])],
+      rounds: [
+        ...repeated(peerRuns, ['power', 'recovered', 'replica'], ['power', 'recovered', 'leader']),
+        ...repeated(peerRuns, ['killed', 'recovered']),
+      ],
     });
   return schedules;
 }
@@ -80,11 +87,12 @@ async function measure(
   { subject, rounds }: Schedule,
 ): Promise<readonly OutageResult[]> {
   const { title, patroni } = subject;
+  const cycleMs = (patroni?.loop_wait ?? 1) * 1_000;
   const shop = await openShop(subject);
   try {
     const results: OutageResult[] = [];
-    for (const [outage, moment] of rounds) {
-      const { logs, ...run } = await observeOutage(shop, OUTAGES[outage], moment, (patroni?.loop_wait ?? 1) * 1_000);
+    for (const [outage, moment, etcdLeaderOn] of rounds) {
+      const { logs, ...run } = await observeOutage(shop, OUTAGES[outage], { moment, etcdLeaderOn }, cycleMs);
       await writeFile(join(traceDir, `outages-${outage}-${Date.now()}.log`), traceText(logs));
       const result = { ...run, subject: title, outage, moment };
       results.push(result);

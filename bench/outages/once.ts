@@ -1,8 +1,8 @@
-// Causes one outage of the primary, with etcd's leader and the virtual IP wherever they are, and times its steps.
+// Causes one outage of the primary, with the virtual IP wherever it is, and times its steps.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { VIRTUAL_IP } from '../../lab/drivers/driver-lab.ts';
 import type { InstalledCluster } from '../../lab/installed/cluster.ts';
-import { etcdLeader, expireLastMove } from '../../lab/installed/etcd.ts';
+import { etcdLeader, expireLastMove, moveEtcdLeader } from '../../lab/installed/etcd.ts';
 import type { InstalledNode } from '../../lab/installed/node.ts';
 import { type Buyers, type BuyerTally, tallyBuyers } from '../../lab/shop/buyers.ts';
 import { holdsWithin } from '../../src/local/wait.ts';
@@ -13,6 +13,12 @@ import type { OpenShop } from './shop.ts';
 
 /** A cluster has `recovered` a few seconds after it became whole. It has `settled` once it has put etcd's leader where it wants it. */
 export type Moment = 'settled' | 'recovered';
+
+export interface Circumstances {
+  readonly moment: Moment;
+  /** Moves etcd's leader to this member's machine first. Otherwise it stays where the cluster has it. */
+  readonly etcdLeaderOn?: 'leader' | 'replica';
+}
 
 export interface Outage {
   readonly title: string;
@@ -54,13 +60,14 @@ const USUAL_GAP_MS = 400;
 export async function observeOutage(
   { lab: { cluster }, buyers }: OpenShop,
   outage: Outage,
-  moment: Moment,
+  { moment, etcdLeaderOn }: Circumstances,
   cycleMs: number,
 ): Promise<OutageRun> {
   const writers = buyers.flatMap((each) => each.writers);
   await Promise.all(cluster.nodes.map((node) => node.boot()));
   const nodeOf = await cluster.roles();
   const primary = nodeOf('leader');
+  if (etcdLeaderOn !== undefined) await moveEtcdLeader(cluster.nodes, nodeOf(etcdLeaderOn));
   if (moment === 'settled') await expireLastMove(primary);
   await Promise.all([sleep(CALM_MS[moment]), moment === 'settled' && awaitEtcdLeaderMove(cluster, primary)]);
   await awaitSales(writers);

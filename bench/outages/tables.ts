@@ -35,12 +35,13 @@ export function outageTables(results: readonly OutageResult[]): readonly string[
   ];
 }
 
-/** One row for each outage of a subject. Power cuts also get one for each moment, and for each place of etcd's leader. */
+/** One row for each outage of a subject. Power cuts also get one for each place of etcd's leader, and those without it for each moment. */
 function rowsOf(results: readonly OutageResult[]): readonly Row[] {
   const rows = new Map<string, OutageResult[]>();
   for (const run of results) {
     const title = `${run.subject}: ${OUTAGES[run.outage].title}`;
-    const kinds = run.outage === 'power' ? [run.moment, `${run.hadEtcdLeader ? 'with' : 'without'} etcd's leader`] : [];
+    const ofCut = run.hadEtcdLeader ? ["with etcd's leader"] : ["without etcd's leader", run.moment];
+    const kinds = run.outage === 'power' ? ofCut : [];
     for (const each of [title, ...kinds.map((kind) => `${title}, ${kind}`)])
       rows.set(each, [...(rows.get(each) ?? []), run]);
   }
