@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { known } from '../../../src/core/model/seen.ts';
 import { LocalServer } from '../../../src/postgres/local-server.ts';
 import { until } from '../../support/kornak-cluster.ts';
-import { realClock } from '../../support/real-clock.ts';
+import { realClock, withinBudget } from '../../support/real-clock.ts';
 
 const BUDGET_MS = 300;
 const diskProgram = resolve(import.meta.dirname, '../../../dist/postgres/disk/main.js');
@@ -51,7 +51,7 @@ test('a hung file system call never delays an observation beyond its budget (kno
   await until('it looks', async () => (await server.observe(2_000)).data.kind === 'unreadable');
   execFileSync('mkfifo', [join(dir, 'data/postmaster.pid')]);
   for (let look = 0; look < 8; look += 1) {
-    const seen = await server.observe(BUDGET_MS);
+    const seen = await withinBudget(BUDGET_MS, (ms) => server.observe(ms));
     expect(seen.data.kind).toBe('unreadable');
   }
   // The agent's own threads are free for everything else.

@@ -4,7 +4,7 @@ import { LSN_ZERO, lsnFromText } from '../../../src/core/model/lsn.ts';
 import { LocalServer } from '../../../src/postgres/local-server.ts';
 import { Postmaster } from '../../../src/postgres/access/programs/postmaster.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
-import { eventually, sleep } from '../../support/real-clock.ts';
+import { eventually, sleep, withinBudget } from '../../support/real-clock.ts';
 
 describe('observing a running server', () => {
   const bench = new PostgresBench();
@@ -221,7 +221,7 @@ describe('observing a running server', () => {
     );
     const pids = [postmaster?.pid ?? 0, backend];
     for (const pid of pids) process.kill(pid, 'SIGSTOP');
-    const frozen = await a.server.observe(300);
+    const frozen = await withinBudget(300, (ms) => a.server.observe(ms));
     expect(frozen.sql.kind).toBe('unknown');
     expect(frozen.starting).toBe(false);
     for (const pid of pids) process.kill(pid, 'SIGCONT');
