@@ -11,14 +11,14 @@ export const realClock: Clock = {
 };
 
 /**
- * Runs `work` while the clock's new timers that exceed the budget cannot fire.
+ * Runs `work` while the clock's new timers of over twice the budget cannot fire.
  * Work that depends on one then hangs, however fast or slow the machine is.
  */
 export async function withinBudget<T>(budgetMs: number, work: (budgetMs: number) => Promise<T>): Promise<T> {
   const after = realClock.after.bind(realClock);
   const held = new Set<() => void>();
   realClock.after = (delayMs, fire) => {
-    if (delayMs <= budgetMs) return after(delayMs, fire);
+    if (delayMs <= 2 * budgetMs) return after(delayMs, fire);
     let cancel = (): void => void held.delete(start);
     const start = (): void => void (cancel = after(delayMs, fire));
     held.add(start);

@@ -48,7 +48,10 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
       .soft([check.state, report.status], `${stdout}${JSON.stringify(report)}`)
       .toEqual([state.toUpperCase(), state]);
     expect.soft(check.problems.map(({ alert }) => alert)).toEqual(expect.arrayContaining([...names]));
-    expect(names.filter((name) => !report.findings.some(({ id }) => doctorIds(name).includes(id)))).toEqual([]);
+    expect(
+      names.filter((name) => !report.findings.some(({ id }) => doctorIds(name).includes(id))),
+      JSON.stringify(report),
+    ).toEqual([]);
     return report;
   }
 
