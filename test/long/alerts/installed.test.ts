@@ -26,7 +26,6 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
 
   const replicas = () => cluster.nodes.filter((node) => node !== primary);
   const onAll = (act: (node: InstalledNode) => Promise<unknown>) => Promise.all(cluster.nodes.map(act));
-  const forgetSent = () => onAll((node) => node.try('rm -f /var/lib/postgresql/sent'));
   const sent = (): string =>
     cluster.nodes
       .map(({ disk }) => join(disk, 'postgresql/sent'))
@@ -35,6 +34,21 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
   const doctor = async (node = primary) =>
     JSON.parse((await node.try('kornakctl doctor --json --timeout 30s')).stdout) as DoctorReport;
   const eventually = <T>(read: () => T) => expect.poll(read, { timeout: WITHIN_MS, interval: 1_000 });
+
+  /** Waits for the last notification first, because each member resolves its own alerts. */
+  async function forgetSent(): Promise<void> {
+    await until(
+      'no alert is active or queued',
+      async () => {
+        const listed = await primary.run('kornakctl alerts list --json');
+        const { alerts, pending, channels } = JSON.parse(listed) as AlertsStatus;
+        if (alerts.length + pending.length > 0) throw new Error(listed);
+        return channels.every(({ queued }) => queued === 0);
+      },
+      WITHIN_MS,
+    );
+    await onAll((node) => node.try('rm -f /var/lib/postgresql/sent'));
+  }
 
   async function notified(status: string, names: readonly ConditionName[]): Promise<void> {
     for (const name of names) await eventually(sent).toContain(`${status} ${CONDITIONS[name].severity} ${name}\n`);
@@ -59,16 +73,6 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
     cluster = await InstalledCluster.create(CLUSTER_FILE);
     await onAll((node) => node.run('cd /var/lib/postgresql; cat > notify; chmod 755 notify', NOTIFY));
     primary = await cluster.healthy();
-    await until(
-      'no alert is active or queued',
-      async () => {
-        const listed = await primary.run('kornakctl alerts list --json');
-        const { alerts, pending, channels } = JSON.parse(listed) as AlertsStatus;
-        if (alerts.length + pending.length > 0) throw new Error(listed);
-        return channels.every(({ queued }) => queued === 0);
-      },
-      WITHIN_MS,
-    );
     await forgetSent();
   }, 240_000);
   afterAll(() => cluster.remove());
