@@ -13,7 +13,7 @@ import { type OutageResult, outageTables, TITLES } from './tables.ts';
 
 interface OutageOrder {
   readonly products: readonly ProductName[];
-  /** The power cuts. There are a quarter as many of each other outage, and of cuts with etcd's leader. */
+  /** The power cuts. There are half as many of each other outage, and of cuts with etcd's leader. */
   readonly runs: number;
   readonly peerRuns: number;
   /** Ids of the outages; empty: all. */
@@ -51,9 +51,9 @@ function repeated(times: number, ...rounds: readonly Round[]): readonly Round[] 
 
 function schedulesOf({ products, runs, peerRuns, baseline, addsPlain }: OutageOrder): readonly Schedule[] {
   const cuts = repeated(runs / 2, ['power', 'settled'], ['power', 'recovered']);
-  const doubleCuts = repeated(runs / 4, ['power', 'recovered', 'leader']);
-  const planned = repeated(runs / 4, ['switchover', 'recovered']);
-  const kills = repeated(runs / 4, ['killed', 'recovered']);
+  const doubleCuts = repeated(runs / 2, ['power', 'recovered', 'leader']);
+  const planned = repeated(runs / 2, ['switchover', 'recovered']);
+  const kills = repeated(runs / 2, ['killed', 'recovered']);
   const schedules: Schedule[] = [];
   if (baseline !== undefined)
     schedules.push({
