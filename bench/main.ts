@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { parseArgs } from 'node:util';
+import { parseArgs, type ParseArgsConfig } from 'node:util';
 import { SHOP_SIZE } from '../lab/busy-shop/busy-shop.ts';
 import { namespacesMissing } from '../lab/network/namespaces.ts';
 import { isSyncMode, type SyncMode } from '../lab/cluster/member-config.ts';
@@ -79,35 +79,47 @@ The vip- disturbances run on the installed cluster, where a move of the virtual 
 Disturbances: ${DISTURBANCE_IDS.join(', ')}
 `;
 
-const { positionals, values } = parseArgs({
-  allowPositionals: true,
-  options: {
-    peer: { type: 'string' },
-    'peer-only': { type: 'boolean', default: false },
-    'peer-at-once': { type: 'boolean', default: false },
-    'no-peer': { type: 'boolean', default: false },
-    routed: { type: 'boolean', default: false },
-    plain: { type: 'boolean', default: false },
-    busy: { type: 'boolean', default: false },
-    pooled: { type: 'boolean', default: false },
-    'peer-runs': { type: 'string' },
-    runs: { type: 'string' },
-    seconds: { type: 'string' },
-    mode: { type: 'string', multiple: true },
-    fault: { type: 'string', multiple: true, default: [] },
-    only: { type: 'string', multiple: true, default: [] },
-    scale: { type: 'string', default: '1' },
-    'total-mb': { type: 'string', default: String(SHOP_SIZE.totalMB) },
-    'hot-mb': { type: 'string', default: String(SHOP_SIZE.hotMB) },
-    'buffers-mb': { type: 'string', default: String(SHOP_SIZE.buffersMB) },
-    baseline: { type: 'string' },
-    lag: { type: 'string', default: '0' },
-    'rejoin-runs': { type: 'string' },
-    sizes: { type: 'string' },
-    journal: { type: 'string', default: JOURNAL },
-    json: { type: 'string' },
-  },
-});
+const OPTIONS = {
+  help: { type: 'boolean', default: false },
+  peer: { type: 'string' },
+  'peer-only': { type: 'boolean', default: false },
+  'peer-at-once': { type: 'boolean', default: false },
+  'no-peer': { type: 'boolean', default: false },
+  routed: { type: 'boolean', default: false },
+  plain: { type: 'boolean', default: false },
+  busy: { type: 'boolean', default: false },
+  pooled: { type: 'boolean', default: false },
+  'peer-runs': { type: 'string' },
+  runs: { type: 'string' },
+  seconds: { type: 'string' },
+  mode: { type: 'string', multiple: true },
+  fault: { type: 'string', multiple: true, default: [] },
+  only: { type: 'string', multiple: true, default: [] },
+  scale: { type: 'string', default: '1' },
+  'total-mb': { type: 'string', default: String(SHOP_SIZE.totalMB) },
+  'hot-mb': { type: 'string', default: String(SHOP_SIZE.hotMB) },
+  'buffers-mb': { type: 'string', default: String(SHOP_SIZE.buffersMB) },
+  baseline: { type: 'string' },
+  lag: { type: 'string', default: '0' },
+  'rejoin-runs': { type: 'string' },
+  sizes: { type: 'string' },
+  journal: { type: 'string', default: JOURNAL },
+  json: { type: 'string' },
+} satisfies ParseArgsConfig['options'];
+
+function parseCommandLine(): ReturnType<typeof parseArgs<{ allowPositionals: true; options: typeof OPTIONS }>> {
+  try {
+    return parseArgs({ allowPositionals: true, options: OPTIONS });
+  } catch (error) {
+    return refuse(error instanceof Error ? error.message : String(error));
+  }
+}
+
+const { positionals, values } = parseCommandLine();
+if (values.help) {
+  process.stdout.write(USAGE);
+  process.exit(0);
+}
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);
