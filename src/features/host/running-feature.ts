@@ -20,7 +20,7 @@ import type { ClusterFeed } from './cluster-feed.ts';
 import { ClusterStop, type StopParts } from './cluster-stop.ts';
 import { featureKeys } from './feature-keys.ts';
 import { HostedOperations } from './feature-operations.ts';
-import { logFailure, featureProblem } from './problem-of.ts';
+import { logFailure, logRepeatedFailure } from './problem-of.ts';
 import { matchRoute, TASK_ROUTES } from './routes.ts';
 import { RepeatedWork, type Ticker } from './ticker.ts';
 
@@ -184,9 +184,7 @@ export class RunningFeature {
   }
 
   #logOnce(source: object, error: unknown): void {
-    const { code } = featureProblem(this.#feature.name, error);
-    if (this.#failures.get(source) !== code) logFailure(this.#log, this.#feature.name, error);
-    this.#failures.set(source, code);
+    this.#failures.set(source, logRepeatedFailure(this.#log, this.#feature.name, error, this.#failures.get(source)));
   }
 
   #publish({
