@@ -23,11 +23,11 @@ export function logFailure(log: Log, feature: string, error: unknown): void {
  * For work that repeats: logs a failure unless it is of the `previous` kind, and returns its kind.
  * A server that starts or stops is no error, because such work can meet one in any switchover.
  */
-export function logRepeatedFailure(log: Log, feature: string, error: unknown, previous: string | undefined): string {
+export function logRepeatedFailure(log: Log, feature: string, error: unknown, previous?: string): string {
   const isInterrupted = error instanceof SqlFailure && START_OR_STOP.has(error.code);
   const kind = isInterrupted ? 'interrupted' : featureProblem(feature, error).code;
   if (kind === previous) return kind;
-  if (isInterrupted) log.log('INFO', `the ${feature} feature will try again: ${error.message}`);
+  if (isInterrupted) log.log('INFO', `the ${feature} feature was interrupted: ${error.message}`);
   else logFailure(log, feature, error);
   return kind;
 }

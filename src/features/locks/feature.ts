@@ -4,7 +4,7 @@ import { readEndpoints } from '../../client/connect/endpoints.ts';
 import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { Feature, FeatureContext, LocalMember } from '../feature.ts';
-import { logFailure } from '../host/problem-of.ts';
+import { logRepeatedFailure } from '../host/problem-of.ts';
 import { PERIODIC_SQL } from '../query.ts';
 import { routedMembers } from '../routing/members.ts';
 import { tryHandshake } from './handshake.ts';
@@ -35,7 +35,7 @@ export const locksFeature: Feature<'locks', void> = {
     let wasOnDuty = isOnDuty();
     context.onChange(() => {
       if (isOnDuty() && !wasOnDuty)
-        void watcher.run().catch((error: unknown) => logFailure(context.log, 'locks', error));
+        void watcher.run().catch((error: unknown) => logRepeatedFailure(context.log, 'locks', error));
       wasOnDuty = isOnDuty();
     });
   },
