@@ -17,7 +17,7 @@ export type Moment = 'settled' | 'recovered';
 export interface Circumstances {
   readonly moment: Moment;
   /** Moves etcd's leader to this member's machine first. Otherwise it stays where the cluster has it. */
-  readonly etcdLeaderOn?: 'leader' | 'replica';
+  readonly etcdLeaderOn?: 'leader' | 'replica' | undefined;
 }
 
 export interface Outage {
