@@ -10,7 +10,7 @@ import { seconds } from './screen.ts';
 import { DEMO_ERRORS } from '../errors/demo.ts';
 import { StartError } from '../local/start-error.ts';
 import { removeStateDirectory } from './state-directory.ts';
-import { countStreaming, isRecovered, type Verdict } from './verdict.ts';
+import { countStreaming, isRecovered, type Outcome, type Verdict } from './verdict.ts';
 import type { View } from './view.ts';
 
 export interface DemoRun {
@@ -26,7 +26,9 @@ export type DemoEnd =
   | { readonly kind: 'verdict'; readonly verdict: Verdict }
   | { readonly kind: 'not started'; readonly error: StartError };
 
-const RECOVERS_WITHIN_MS = 30_000;
+const SERVES_WITHIN_MS = 30_000;
+/** A cluster that accepts writes gets longer, because crash recovery and pg_rewind are slow on a busy machine. */
+const RECOVERS_WITHIN_MS = 120_000;
 const VERIFIES_WITHIN_MS = 15_000;
 /** After Ctrl-C, do not wait for a failover. */
 const VERIFIES_AFTER_INTERRUPT_WITHIN_MS = 1_500;
@@ -142,12 +144,7 @@ class Demo {
   /** Waits for the cluster to recover, unless interrupted, and then checks that every acknowledged row exists. */
   async #judge(): Promise<Verdict> {
     this.#setActivity('waiting for every replica to stream');
-    const deadlineMs = performance.now() + RECOVERS_WITHIN_MS;
-    let outcome = await this.#cluster.outcome();
-    while (!isRecovered(outcome) && !this.#run.interrupted.aborted && performance.now() < deadlineMs) {
-      await sleep(POLL_MS);
-      outcome = await this.#cluster.outcome();
-    }
+    const outcome = await this.#awaitRecovery();
     this.#setActivity('checking that every acknowledged row exists');
     const { writer } = this.#cluster;
     const outageMs = writer.ledger.longestGapMs(performance.now());
@@ -168,6 +165,19 @@ class Demo {
       errors: (proxied ?? writer).failureCount,
       ...countStreaming(outcome),
     };
+  }
+
+  async #awaitRecovery(): Promise<Outcome> {
+    const startMs = performance.now();
+    let servedMs = startMs;
+    while (true) {
+      const outcome = await this.#cluster.outcome();
+      const nowMs = performance.now();
+      if (outcome.acknowledgedBy !== undefined) servedMs = nowMs;
+      const isLate = nowMs - servedMs >= SERVES_WITHIN_MS || nowMs - startMs >= RECOVERS_WITHIN_MS;
+      if (isRecovered(outcome) || isLate || this.#run.interrupted.aborted) return outcome;
+      await sleep(POLL_MS);
+    }
   }
 
   #verifyDeadline(): AbortSignal {

@@ -1,7 +1,9 @@
-import { readFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { DemoRig, lastLine } from '../../integration/demo/demo-rig.ts';
+import { binDirOf } from '../../support/postgres-versions.ts';
 import { eventually } from '../../support/real-clock.ts';
 
 test('a killed agent is started again; a kept cluster is resumed with what was written to it', async () => {
@@ -30,4 +32,18 @@ test('a signal stops everything immediately, including frozen processes', async 
   await running.ended;
   expect(lastLine(running.text())).toMatch(/^demo: recovered=no .* streaming=\d\/\d errors=\d+$/);
   expect(demo.leftProcesses()).toEqual([]);
+});
+
+test('the verdict waits for an old leader that rejoins slowly', async ({ skip }) => {
+  const real = binDirOf(18) ?? skip('PostgreSQL 18 is not installed');
+  const slow = mkdtempSync(join(tmpdir(), 'kornak-test-'));
+  onTestFinished(() => rmSync(slow, { recursive: true }));
+  chmodSync(slow, 0o755);
+  for (const name of readdirSync(real)) if (name !== 'pg_rewind') symlinkSync(join(real, name), join(slow, name));
+  const script = `#!/bin/sh\n[ $# -gt 1 ] && sleep 35\nexec '${real}/pg_rewind' "$@"\n`;
+  writeFileSync(join(slow, 'pg_rewind'), script, { mode: 0o755 });
+  const { code, text } = await new DemoRig({ binDirs: [slow] }).run('--script', 'kill-leader; wait 10; restore; quit');
+  expect(lastLine(text), text).toMatch(/^demo: recovered=yes .* lost=0 streaming=2\/2/);
+  expect(text).toContain('running pg_rewind');
+  expect(code).toBe(0);
 });
