@@ -192,7 +192,7 @@ export class Machine {
     const prefix = kind === 'guest' ? host.launchPrefix : host.group.prefix;
     const seed = cloudSeed(name, [this.address, this.publicAddress], dir, user);
     const container = launch({
-      command: [...prefix, 'unshare', '--mount', 'bash', '-euc', powerOnScript(kind), 'bash', ...binds],
+      command: [...prefix, 'unshare', '--mount', 'bash', '--norc', '-euc', powerOnScript(kind), 'bash', ...binds],
       env: {
         ...seed,
         name,

@@ -9,7 +9,7 @@ test.skipIf(!existsSync(BASH_COMPLETION))('bash completes an option', async () =
   const script = `source ${BASH_COMPLETION}; source <(kornakctl completion bash)
     COMP_LINE='kornakctl restart --roll'; COMP_POINT=24; COMP_WORDS=($COMP_LINE); COMP_CWORD=2
     $(complete -p kornakctl | sed 's/.*-F //'); echo $COMPREPLY`;
-  expect((await ran(['bash', '-c', script])).stdout).toBe('--rolling\n');
+  expect((await ran(['bash', '--norc', '-c', script])).stdout).toBe('--rolling\n');
 });
 
 test.skipIf(!existsSync('/usr/bin/fish'))('fish completes a value, under the other name too', async () => {

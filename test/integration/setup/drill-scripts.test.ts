@@ -19,13 +19,19 @@ describe.skipIf(programsMissing('nft') ?? namespacesMissing())('the network faul
   let network: Network;
   let victim: NamespaceHost;
   let peer: NamespaceHost;
-  const bash = (host: NamespaceHost, script: string) => network.run(host, ['bash', '-ec', script]);
+  const bash = (host: NamespaceHost, script: string) => network.run(host, ['bash', '--norc', '-ec', script]);
   /** Nothing listens, so a packet that arrives is answered with a reset. */
   const reaches = async (from: NamespaceHost, target: string, prefix = '', limitS = 1): Promise<boolean> =>
     (await bash(from, `${prefix} timeout ${limitS} bash -c ': </dev/tcp/${target}'`)).stderr.includes('refused');
 
   async function isolate(limitS: number, spec = SPEC) {
-    const [program, ...args] = [...victim.enter, 'bash', '-ec', `exec 2>&1; ${isolationScript(spec, limitS)}`];
+    const [program, ...args] = [
+      ...victim.enter,
+      'bash',
+      '--norc',
+      '-ec',
+      `exec 2>&1; ${isolationScript(spec, limitS)}`,
+    ];
     const child = spawn(program, args, { detached: true });
     onTestFinished(() => void child.stdin.end());
     expect(String(await once(child.stdout, 'data'))).toMatch(/^caused \d/);

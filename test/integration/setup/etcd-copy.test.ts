@@ -9,7 +9,7 @@ import { parseCopy, readCopyScript, type Rebuild, rebuildScript } from '../../..
 
 const KEYS = keysFor('/service/', 'shop');
 const HOST = { name: 'pg1', address: '127.0.0.1', roles: [] };
-const bash = (script: string): Promise<string> => runChecked(['bash', '-euo', 'pipefail', '-c', script]);
+const bash = (script: string): Promise<string> => runChecked(['bash', '--norc', '-euo', 'pipefail', '-c', script]);
 
 describe("a copy of etcd's data", { timeout: 120_000 }, () => {
   let dir: string;

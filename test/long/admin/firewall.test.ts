@@ -14,7 +14,8 @@ const PORTS = [5432, 8008, 2379, 2380];
 /** From this process, which is on the cluster's network but is not one of its hosts, or from inside `from`. */
 async function connects(to: Host, port: number, from?: Host): Promise<boolean> {
   return (
-    (await run([...(from?.enter ?? []), 'timeout', '2', 'bash', '-c', `: </dev/tcp/${to.address}/${port}`])).code === 0
+    (await run([...(from?.enter ?? []), 'timeout', '2', 'bash', '--norc', '-c', `: </dev/tcp/${to.address}/${port}`]))
+      .code === 0
   );
 }
 

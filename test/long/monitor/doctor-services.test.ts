@@ -38,7 +38,7 @@ shareCluster(
     // As in a container, the agent logs to a pipe.
     command:
       () =>
-      (...args) => ['bash', '-c', 'exec "$@" 2> >(cat)', 'bash', ...kornakCommand(...args)],
+      (...args) => ['bash', '--norc', '-c', 'exec "$@" 2> >(cat)', 'bash', ...kornakCommand(...args)],
   },
   async (started) => {
     cluster = started;

@@ -90,7 +90,7 @@ test.skipIf(process.getuid?.() !== 0)('setup does not give postgres the target o
   mkdirSync(target);
   await runChecked([...AS_POSTGRES, 'sh', '-c', `ln -s ${target} ${link}; chmod 555 ${dir}/home`]);
   const prepare = (...args: readonly string[]) =>
-    runChecked(['bash', '-euo', 'pipefail', '-c', script('apply/directory.sh', ...args)]);
+    runChecked(['bash', '--norc', '-euo', 'pipefail', '-c', script('apply/directory.sh', ...args)]);
   await prepare('data', link, `${link}.kornak`);
   await prepare('repository', link);
   expect(statSync(target).uid).toBe(0);

@@ -22,7 +22,10 @@ describe.skipIf(installedMissing() !== undefined)('the installed proxies', { tim
       ),
     );
   const hold = (host: string, port: number, count: number) =>
-    launch({ command: [...primary.host.enter, 'bash', '-c', HOLD, host, `${port}`, `${count}`], orphanSignal: 'KILL' });
+    launch({
+      command: [...primary.host.enter, 'bash', '--norc', '-c', HOLD, host, `${port}`, `${count}`],
+      orphanSignal: 'KILL',
+    });
 
   beforeAll(async () => {
     cluster = await installWithAlerts('proxy: { pgbouncer: { max_user_connections: 45 } }');

@@ -92,7 +92,7 @@ describe.skipIf(NEEDS_PROXIES[0] || findProgram('nft') === undefined || namespac
     await until('it says why', () => log().includes('KN0471'));
     session.write('alive');
     expect(await once(session, 'data')).toEqual(['alive']);
-    await inside('bash', '-c', `: </dev/tcp/127.0.0.1/${POOL}`);
+    await inside('bash', '--norc', '-c', `: </dev/tcp/127.0.0.1/${POOL}`);
     await inside('nft', 'flush ruleset');
     await refuses(WRITE, POOL);
     truth.role = '/primary';

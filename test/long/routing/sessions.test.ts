@@ -31,7 +31,7 @@ describe.skipIf(installedMissing())('sessions through the installed proxies', ()
     [primary, first, second] = await roles(cluster);
     await cluster.sql(url(5000), 'CREATE TABLE items AS SELECT generate_series(1, 9) AS id, 0 AS sold');
     for (const { address } of [first, second]) await cluster.sql(url(5000), `CREATE TABLE "${address}" ()`);
-    const reader = ['bash', '-c', 'psql -X "$0" -c "$1" | { sleep 120; wc -l; }'];
+    const reader = ['bash', '--norc', '-c', 'psql -X "$0" -c "$1" | { sleep 120; wc -l; }'];
     stoppedReaders = Promise.all(
       [5432, 5000, 6432].map((port) => cluster.onApp([...reader, url(port), LARGE_RESULT], { timeoutMs: 200_000 })),
     );
