@@ -91,6 +91,7 @@ function openScript(tools: Tools, { path, format, isDump, hasScheduler, hasLooku
   const read = ['gzip', '--decompress', '--stdout', '--force', path];
   const filtered = (filter: readonly string[]): readonly string[] => [
     'bash',
+    '--norc',
     '-o',
     'pipefail',
     '-c',

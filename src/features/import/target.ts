@@ -120,7 +120,8 @@ export async function runPipeline(target: LoadTarget, what: string, ...commands:
   });
   let output = '';
   const { runAs, deadline } = target;
-  const args = ['-o', 'pipefail', '-c', stages.join(' | ')];
+  // Without --norc, bash reads the account's .bashrc, because Node gives it a socket as input.
+  const args = ['--norc', '-o', 'pipefail', '-c', stages.join(' | ')];
   const result = await runAttached({
     program: 'bash',
     args,
