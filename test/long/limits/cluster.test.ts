@@ -8,9 +8,12 @@ import { startHosted } from '../../support/imports.ts';
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
 import { valueAt } from '../../support/lone-server.ts';
 import { clusterOn, flagsFor, lacksVersion, upgrade, versionOf } from '../../support/major-upgrade.ts';
+import { useNextPostgres } from '../../support/postgres-versions.ts';
 import { startHttpReceiver } from '../../support/receivers.ts';
 import { ctl, scratchDirectory } from '../../support/restores.ts';
 import { patchConfig } from '../../support/sync-cluster.ts';
+
+useNextPostgres();
 
 const GREEDY = "select length(repeat(repeat('x', 1000000), 160))";
 /** Its index needs more temporary files than the limit allows. */
