@@ -26,8 +26,8 @@ export type DemoEnd =
   | { readonly kind: 'verdict'; readonly verdict: Verdict }
   | { readonly kind: 'not started'; readonly error: StartError };
 
-const SERVES_WITHIN_MS = 30_000;
-/** A cluster that accepts writes gets longer, because crash recovery and pg_rewind are slow on a busy machine. */
+const WRITE_OUTAGE_MAX_MS = 30_000;
+/** A cluster that accepts writes gets more time, because crash recovery and pg_rewind are slow on a busy machine. */
 const RECOVERS_WITHIN_MS = 120_000;
 const VERIFIES_WITHIN_MS = 15_000;
 /** After Ctrl-C, do not wait for a failover. */
@@ -174,7 +174,7 @@ class Demo {
       const outcome = await this.#cluster.outcome();
       const nowMs = performance.now();
       if (outcome.acknowledgedBy !== undefined) servedMs = nowMs;
-      const isLate = nowMs - servedMs >= SERVES_WITHIN_MS || nowMs - startMs >= RECOVERS_WITHIN_MS;
+      const isLate = nowMs - servedMs >= WRITE_OUTAGE_MAX_MS || nowMs - startMs >= RECOVERS_WITHIN_MS;
       if (isRecovered(outcome) || isLate || this.#run.interrupted.aborted) return outcome;
       await sleep(POLL_MS);
     }

@@ -91,6 +91,7 @@ function openScript(tools: Tools, { path, format, isDump, hasScheduler, hasLooku
   const read = ['gzip', '--decompress', '--stdout', '--force', path];
   const filtered = (filter: readonly string[]): readonly string[] => [
     'bash',
+    // Skip .bashrc, whose output would reach psql as SQL.
     '--norc',
     '-o',
     'pipefail',

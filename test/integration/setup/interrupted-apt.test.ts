@@ -38,6 +38,7 @@ test.runIf(existsSync('/usr/bin/apt-get'))('the next run finishes it, and restor
       ...env,
       'LC_ALL=C',
       'bash',
+      '--norc',
       '-euo',
       'pipefail',
       '-c',

@@ -26,6 +26,7 @@ test.skipIf(machinesMissing() !== undefined)(
     const { operator, room } = lab;
     await runChecked([
       'bash',
+      '--norc',
       '-ec',
       `cd ${room.sharedDir}/packages; apt-get -qq download locales-all; ${INDEX_REPOSITORY}`,
     ]);

@@ -175,6 +175,7 @@ describe.skipIf(NEEDS_PROXIES[0] || findProgram('nft') === undefined || namespac
         runChecked([
           ...a.enter,
           'bash',
+          '--norc',
           '-c',
           `systemctl() { echo ${state}; }; sleep() { :; }; MAINPID=1\n${script}`,
           'drain',
