@@ -2,7 +2,7 @@ import type { Job, JobFacts } from '../../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { JobFailure } from '../../access/base/job-failure.ts';
 import { putStandbySignal } from '../../access/conf/signal-files.ts';
-import { ReplayUnblocker } from '../../observe/status/replay-conflicts.ts';
+import { ReplayUnblocker } from './replay-unblocker.ts';
 import { atMost, poll } from '../../../system/deadline.ts';
 import { exists } from '../../../system/write-file.ts';
 import { type JobContext, runningPostmaster } from '../context/job-context.ts';

@@ -11,7 +11,7 @@ import { withHint } from '../../access/base/problems.ts';
 import { putPlaceholders, removeIdlePlaceholders } from '../../access/wal/placeholders.ts';
 import { isAlive } from '../../../system/process-table.ts';
 import { receiverProcesses } from '../../access/processes/receiver-process.ts';
-import { ReplayUnblocker } from '../../observe/status/replay-conflicts.ts';
+import { ReplayUnblocker } from './replay-unblocker.ts';
 import { putStandbySignal } from '../../access/conf/signal-files.ts';
 import { removeFile, touch } from '../../../system/write-file.ts';
 import { requestCheckpoint } from './checkpoint.ts';
