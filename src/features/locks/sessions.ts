@@ -1,6 +1,7 @@
 // The queries about client sessions. They read pg_stat_get_activity, because the view's joins cost more than the rest.
 import { PROBE_NAME } from '../../config/features/probe.ts';
 import type { Query } from '../feature.ts';
+import { lockChains } from '../lock-chains.ts';
 
 /** An application that connects for each request may have no session at this moment, so the caller remembers a sighting. */
 const ACTIVE_CLIENT = `SELECT 1 FROM pg_stat_get_activity(NULL)
@@ -28,7 +29,7 @@ const SESSIONS_OF_HOST = `WITH sessions AS (SELECT * FROM pg_stat_get_activity(N
     WHERE NOT granted AND target IN (SELECT target FROM locks JOIN own USING (pid))
     GROUP BY target, mode ORDER BY random() LIMIT 64)
   SELECT pid, wait_event_type = 'Lock' AS waits, query_start > now() - interval '500 ms' AS has_sent,
-    ${IS_STUCK} AND pid IN (SELECT unnest(pg_blocking_pids(pid)) FROM waiters) AS blocks
+    ${IS_STUCK} AND pid IN (SELECT unnest(blocked_by) FROM (${lockChains('SELECT pid FROM waiters')}) chains) AS blocks
   FROM own ORDER BY waits DESC NULLS LAST`;
 
 /** A wait event is not part of the statistics snapshot, so this reads each one again just before the signal. */

@@ -2,18 +2,21 @@
 import type { RunningOperation } from '../../../client/record/operation.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
 import { deadlineIn, pause } from '../../../system/deadline.ts';
+import { lockChains } from '../../lock-chains.ts';
 import type { Site } from '../journal.ts';
 
 type Progress = RunningOperation['progress'];
 
 const LOOK_MS = 2_000;
+const OLDEST_WAITER = `SELECT pid FROM pg_stat_activity
+  WHERE application_name IN ('Kornak features', 'Kornak reindex', 'vacuumdb') AND usename = session_user
+    AND (wait_event = 'SyncRep' OR wait_event_type = 'Lock') AND query_start < now() - interval '1 s'
+  ORDER BY query_start LIMIT 1`;
 const AWAITED = `SELECT CASE WHEN a.wait_event = 'SyncRep' THEN 'a synchronous standby to confirm a commit'
     WHEN b.pid IS NULL THEN format('a lock in database %I', a.datname)
     ELSE format('the transaction of session %s in database %I to end', b.pid, b.datname) END AS awaited
-  FROM pg_stat_activity a LEFT JOIN pg_stat_activity b ON b.pid = (pg_blocking_pids(a.pid))[1]
-  WHERE a.application_name IN ('Kornak features', 'Kornak reindex', 'vacuumdb') AND a.usename = session_user
-    AND (a.wait_event = 'SyncRep' OR a.wait_event_type = 'Lock') AND a.query_start < now() - interval '1 s'
-  ORDER BY a.query_start LIMIT 1`;
+  FROM (${lockChains(OLDEST_WAITER)}) waiter JOIN pg_stat_activity a USING (pid)
+    LEFT JOIN pg_stat_activity b ON b.pid = waiter.blocked_by[1]`;
 
 export async function withNamedWaits<T>(
   { member, context }: Site,
