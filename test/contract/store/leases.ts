@@ -66,7 +66,8 @@ export function leaseContract(harness: () => StoreHarness): void {
       const lease = await grant(30_000);
       const left = expectKind(await h.answer(h.client().leaseRemaining(lease.leaseId, budget)), 'alive');
       expect(left.grantedMs).toBe(lease.ttlMs);
-      expect(left.remainingMs).toBeGreaterThan(25_000);
+      // etcd rounds down to whole seconds.
+      expect(left.remainingMs).toBeGreaterThanOrEqual(lease.ttlMs - (h.bootMs() - lease.sentAtMs) - 1_000);
       expect(left.remainingMs).toBeLessThanOrEqual(lease.ttlMs);
     });
 

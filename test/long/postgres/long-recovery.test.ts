@@ -53,11 +53,11 @@ test('a long recovery is shown, is awaited for a bounded time, and continues und
   }
   await Promise.all([replica.killNode(), leader.killNode()]);
   await until('the leader lock has expired', async () => (await cluster.storeValue('leader')) === undefined, 40_000);
+  const startedMs = performance.now();
   leader.start();
   const startup = await replayIn(leader.dataDir);
   const release = throttle(startup);
   replica.start();
-  const startedMs = performance.now();
   await decides(replica, 'V26', 30_000);
   expect((await cluster.ctl('list', cluster.scope)).stdout).toMatch(/\(starting\): replaying WAL \(\d+%, at segment 0/);
 
