@@ -1,6 +1,7 @@
 // A program for .ci/install. It unpacks programs from other Debian releases, and with --release fills the lab's caches.
 import { installApplications } from '../applications/install.ts';
 import { installedDrivers } from '../drivers/install.ts';
+import { compilePgx } from '../drivers/programs.ts';
 import { systemOf } from '../machines/machines.ts';
 import { linkCached } from './cache.ts';
 import { newerPrograms, NEWEST_PROGRAMS } from './newer-programs.ts';
@@ -15,5 +16,6 @@ if (process.argv.includes('--release')) {
   await systemOf('pg1', { debian: 13, cloud: true, ubuntu: true, bare: ['pg1'] });
   await systemOf('pg1', { debian: 12, cloud: true, guest: 'pg1' });
   await installedDrivers();
+  await compilePgx();
   await installApplications();
 }

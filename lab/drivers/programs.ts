@@ -60,12 +60,20 @@ async function buildJava(dir: string): Promise<readonly string[]> {
   return ['java', quickStart, ...path, 'Client'];
 }
 
-async function buildGo(dir: string): Promise<readonly string[]> {
+async function goBuild(...args: readonly string[]): Promise<void> {
   const root = await installedDrivers();
   const env = { GO111MODULE: 'off', CGO_ENABLED: '0', GOPATH: `${root}/gocode`, GOCACHE: `${root}/go-cache` };
-  const command = [`${root}/conda/bin/go`, 'build', '-C', dir, '-ldflags=-s', '-o', 'client'];
-  await runChecked(command, { env, timeoutMs: BUILD_MS });
+  await runChecked([`${root}/conda/bin/go`, 'build', ...args], { env, timeoutMs: BUILD_MS });
+}
+
+async function buildGo(dir: string): Promise<readonly string[]> {
+  await goBuild('-C', dir, '-ldflags=-s', '-o', 'client');
   return ['./client'];
+}
+
+/** Fills Go's cache. Compiling pgx and the standard library takes minutes, which would use up the first test's time. */
+export function compilePgx(): Promise<void> {
+  return goBuild('github.com/jackc/pgx/v5/pgxpool');
 }
 
 /** Returns the command to run in the empty directory `dir`. */
