@@ -7,7 +7,6 @@ import { stalled } from '../../../lab/drivers/writer.ts';
 import { installedMissing } from '../../../lab/installed/cluster.ts';
 import { pooledLocks } from '../../../src/features/health/facts/pooled-locks.ts';
 import { asSuperuser } from '../../../src/features/import/target.ts';
-import { until } from '../../../src/local/wait.ts';
 import { targetOn } from '../../support/imports.ts';
 import { LoneServer } from '../../support/lone-server.ts';
 
@@ -50,7 +49,8 @@ describe.skipIf(installedMissing())('on the installed cluster', () => {
     onTestFinished(() => lab.remove());
     const primary = await lab.cluster.primary();
     const pooled = { driver: 'node-postgres', flags: ['--pooled'] } as const;
-    const [direct, migration, ...others] = await lab.connect([{ driver: 'node-postgres' }, pooled, pooled, pooled]);
+    // psql keeps its session. node-postgres would close it after 10 idle seconds, and release the lock.
+    const [direct, migration, ...others] = await lab.connect([{ driver: 'psql' }, pooled, pooled, pooled]);
     assert(direct && migration);
     const findings = async () => {
       const report = JSON.parse(await primary.run('kornakctl doctor --json || true')) as {
@@ -74,7 +74,7 @@ describe.skipIf(installedMissing())('on the installed cluster', () => {
     expect([finding?.summary, ...more]).toEqual([expect.stringContaining('lock (42)')]);
 
     await primary.run(finding?.commands.join(' && ') ?? 'false');
-    await until('only the direct session has a lock', async () => (await locks()) === '1');
+    await expect.poll(locks, { timeout: 30_000, message: 'only the direct session has a lock' }).toBe('1');
     expect(await stalled(writers)).toEqual([]);
     expect(writers.flatMap(({ errors }) => errors)).toEqual([]);
   }, 300_000);
