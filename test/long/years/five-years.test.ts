@@ -8,6 +8,7 @@ import { passwordHashText } from '../../../src/config/values/password-hash.ts';
 import { RETAINED_BYTES } from '../../../src/core/layout/journal.ts';
 import { HISTORY_MAX } from '../../../src/core/operations/admission.ts';
 import { newPasswordHash } from '../../../src/features/dashboard/server/passwords.ts';
+import { DAY_MS, KEPT_MS, TIERS } from '../../../src/features/history/tiers.ts';
 import type { DoctorReport } from '../../../src/features/monitor/doctor/report.ts';
 import type { BackupStatus } from '../../../src/features/repository/status.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
@@ -35,6 +36,15 @@ const HISTORIES: readonly { readonly pattern: RegExp; readonly count?: number; r
   { pattern: /\/audit\//, bytes: RETAINED_BYTES.audit },
   { pattern: /\/checksums\/members\//, count: 3 },
   { pattern: /\/backup\/tasks\//, count: 3 * 50 },
+  ...TIERS.map(({ stepMs, keptMs, fileMs, bytesMax }) => ({
+    pattern: new RegExp(` features/history/load-${stepMs / 1000}s\\.`),
+    count: 3 * (keptMs / fileMs + 1),
+    bytes: 3 * bytesMax,
+  })),
+  ...['marks', 'sizes', 'texts'].map((name) => ({
+    pattern: new RegExp(` features/history/${name}\\.`),
+    count: 3 * (KEPT_MS / DAY_MS + 1),
+  })),
   { pattern: / postgres\.log$/, bytes: 3 * 32 * 2 ** 20 },
 ];
 
