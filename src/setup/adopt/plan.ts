@@ -7,6 +7,7 @@ import { isRunning, leaderOf, type ObservedHost } from '../observe/facts.ts';
 import { accessActions, applicationActions } from '../plan/cluster-steps.ts';
 import { HostModel } from '../plan/host-model.ts';
 import { installActions } from '../plan/install-steps.ts';
+import { withFirstLookup } from '../plan/lookup-change.ts';
 import { makePlan, type PlanInput } from '../plan/make-plan.ts';
 import { accountActions } from '../plan/postgres-account.ts';
 import type { Action, Plan, Stage, Step } from '../plan/step.ts';
@@ -23,7 +24,7 @@ import type { Needs } from '../plan/adopt-steps.ts';
 
 /** `input` has the hosts as `adoptedView` shows them. */
 export function planAdoption(adoption: Adoption, input: PlanInput): Plan {
-  return new AdoptionPlanner(adoption, input).plan();
+  return new AdoptionPlanner(adoption, withFirstLookup(input)).plan();
 }
 
 function serial(title: string, steps: readonly Step[]): Stage {

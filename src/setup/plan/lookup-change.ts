@@ -18,14 +18,16 @@ interface Input {
 /** Older agents give only the old function to the databases that they import, restore or upgrade. */
 const CURRENT_SINCE = '0.8.0';
 
+/** A cluster's first poolers start with the current query, because the plan that installs them also creates its function. */
+export function withFirstLookup<T extends Input>(input: T): T {
+  return input.base.installedPool === undefined && canUseCurrent(input) ? withCurrentQuery(input) : input;
+}
+
 /** Every database gets the function before a pooler gets its query, and loses the old one after the last pooler has changed. */
 export function withLookupChange<T extends Input>(input: T, plan: (input: T) => Plan): Plan {
   const { base, observation } = input;
   const { hosts, cluster } = observation;
-  // A cluster without our proxies can only have the user's own.
-  if (hasOlderAgent(observation) || hostsWith('proxy', base.spec.hosts).length === 0) return plan(input);
-  const changed = { ...input, base: { ...base, authQuery: AUTH_QUERY } };
-  if (base.installedPool === undefined) return plan(changed);
+  if (base.installedPool === undefined || !canUseCurrent(input)) return plan(withFirstLookup(input));
   const host = hosts.find(({ roles, facts }) => roles.includes('database') && ownSystemId(facts) !== undefined);
   if (cluster?.catalog === undefined || host === undefined) return plan(input);
 
@@ -39,13 +41,22 @@ export function withLookupChange<T extends Input>(input: T, plan: (input: T) => 
   const dropsOld =
     cluster.catalog.hasOldLookup === true && base.spec.adopt === undefined && input.keepsOldLookup !== true;
   const catalog = { ...cluster.catalog, ...(createsFirst && { hasPoolerAccess: true }) };
-  const rest = plan({ ...changed, observation: { ...observation, cluster: { ...cluster, catalog } } });
+  const rest = plan({ ...withCurrentQuery(input), observation: { ...observation, cluster: { ...cluster, catalog } } });
   const stages = [
     ...(createsFirst ? [stage("Add PgBouncer's new lookup function", 'poolerAccess')] : []),
     ...rest.stages,
     ...(dropsOld ? [stage("Remove PgBouncer's old lookup function", 'dropOldLookup')] : []),
   ];
   return { ...rest, stages };
+}
+
+function withCurrentQuery<T extends Input>(input: T): T {
+  return { ...input, base: { ...input.base, authQuery: AUTH_QUERY } };
+}
+
+/** A cluster without our proxies can only have the user's own. */
+function canUseCurrent({ base, observation }: Input): boolean {
+  return !hasOlderAgent(observation) && hostsWith('proxy', base.spec.hosts).length > 0;
 }
 
 function hasOlderAgent({ hosts, leaving }: Observation): boolean {

@@ -11,9 +11,11 @@ import { adoptedView, type Adoption } from '../../../src/setup/adopt/observe.ts'
 import { planAdoption } from '../../../src/setup/adopt/plan.ts';
 import type { HostFacts } from '../../../src/setup/observe/facts.ts';
 import { moveStockActions } from '../../../src/setup/plan/install-steps.ts';
+import { stepsOf } from '../../../src/setup/plan/step.ts';
 import { hostSetup } from '../../../src/setup/render/host-setup.ts';
 import { PATHS } from '../../../src/setup/render/layout.ts';
 import { createAuthority } from '../../../src/features/admin/tls/authority.ts';
+import { AUTH_QUERY } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
 import { BARE, bareHosts, blueprintOf, refusalOf, specOf, titlesOf, withFacts } from './fixtures.ts';
 
 const DIR = '/var/lib/postgresql/15/main';
@@ -104,7 +106,8 @@ function adopting({ server: changes, file = {}, newNode = {}, oldCluster, author
   return {
     spec,
     codes: adoptionProblems(adoption, observation, base, '/ops').map(({ code }) => code),
-    plan: () => planAdoption(adoption, { observation, base, packageFile: undefined }),
+    plan: () =>
+      planAdoption(adoption, { observation, base: { ...base, authQuery: undefined }, packageFile: undefined }),
     fileAt: (path: string) => hostSetup(host, base).files.find((each) => each.path === path)?.content ?? '',
   };
 }
@@ -158,6 +161,13 @@ describe('the plan of an adoption', () => {
     ];
     const facts = { ...BARE, stock, dataDirs: [{ path: DIR, systemId: '1', isRunning: false }] };
     expect(moveStockActions({ name: 'n2', address: '10.0.0.2', roles: ['database'], facts }, spec, 15)).toEqual([]);
+  });
+
+  it('gives the poolers the query that later plans expect, and creates its function', () => {
+    const steps = stepsOf(adopting().plan().stages);
+    const queries = JSON.stringify(steps).match(/(?<=auth_query = ).*?(?=\\n)/g);
+    expect(new Set(queries)).toEqual(new Set([AUTH_QUERY]));
+    expect(steps.map(({ kind }) => kind)).toContain('poolerAccess');
   });
 
   it('names what the server has and the file lacks', () => {
