@@ -200,6 +200,8 @@ test.each([
   [undefined, 'cluster.yml --from-backup', 'setup apply'],
   ['update pg1, pg2', 'cluster.yml', 'setup update'],
   ['replace-ca', 'cluster.yml --finish', 'setup replace-ca'],
+  ['apply: Updates files on the hosts.', 'cluster.yml', 'setup apply'],
+  ['replace-ca: Updates files on the hosts.', 'cluster.yml --finish', 'setup replace-ca'],
 ])('setup (%s) is resumed without an id', async (detail, args, command) => {
   await ended('setup', 'failed', detail);
   expect((await ctl(`operations resume --dry-run -- ${args}`)).out).toContain(`kornakctl ${command} ${args}`);

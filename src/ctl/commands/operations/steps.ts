@@ -79,8 +79,9 @@ function continuedUndo(record: OperationRecord, records: readonly OperationRecor
   return isUnfinished(record) && run('restore --undo');
 }
 
+/** The hosts or the plan's summary may follow the command, as in "update pg1" and "apply: Adds pg4." */
 function setupCommandOf({ detail }: OperationRecord): string {
-  return detail?.split(' ')[0] ?? 'apply';
+  return detail?.split(/[ :]/)[0] ?? 'apply';
 }
 
 export function hasSteps({ kind }: OperationRecord): boolean {
