@@ -30,11 +30,20 @@ describe.skipIf(machinesMissing())('kornakctl setup', { timeout: 600_000 }, () =
     expect(await lab.etcdMembers(3)).toHaveLength(3);
   });
 
-  it('has nothing to change from a control machine with the same files', async () => {
+  // A host cannot see whether the others run an older release, so --local gives PgBouncer a query that works with any.
+  it("changes only PgBouncer's password query from a control machine with the same files", async () => {
     await lab.operator.run('cp -a /srv/lab/shop.secrets .');
     const output = await lab.apply(clusterFile([1, 2, 3]));
     client = lab.client(output);
-    expect(output).toContain('Nothing to change.');
+    expect(output.match(/(?<=^ +)[-+]\w+/gm)).toEqual(['-auth_query', '+auth_query']);
+    expect(output.match(/(?<=^ {3})pg\d: .*/gm)).toEqual([
+      'pg1: let PgBouncer look up passwords in every database',
+      ...[1, 2, 3].flatMap((node) => [
+        `pg${node}: write 1 file${node === 1 ? '' : ', as on pg1'}`,
+        `pg${node}: reload kornak-pgbouncer.service`,
+      ]),
+    ]);
+    expect((await lab.plan(clusterFile([1, 2, 3]))).stdout).toBe('Nothing to change.\n');
   });
 
   describeBadNode(() => ({ lab, client }));
