@@ -176,7 +176,12 @@ class AdoptionPlanner {
 
   /** A running cluster is changed as usual, which can also replace a node. Only the restarts differ. */
   #continue(first: Stage): readonly Stage[] {
-    const stages = makePlan(this.#input).stages.map((stage) => ({
+    const { observation } = this.#input;
+    const { cluster } = observation;
+    // The old cluster may have the poolers' function, but its role has another password.
+    const catalog = cluster?.catalog && { ...cluster.catalog, hasPoolerAccess: false };
+    const input = { ...this.#input, observation: { ...observation, cluster: cluster && { ...cluster, catalog } } };
+    const stages = makePlan(input).stages.map((stage) => ({
       ...stage,
       steps: stage.steps.filter(({ kind }) => kind !== 'rollingRestart'),
     }));

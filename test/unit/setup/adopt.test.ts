@@ -16,7 +16,16 @@ import { hostSetup } from '../../../src/setup/render/host-setup.ts';
 import { PATHS } from '../../../src/setup/render/layout.ts';
 import { createAuthority } from '../../../src/features/admin/tls/authority.ts';
 import { AUTH_QUERY } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
-import { BARE, bareHosts, blueprintOf, refusalOf, specOf, titlesOf, withFacts } from './fixtures.ts';
+import {
+  BARE,
+  bareHosts,
+  blueprintOf,
+  refusalOf,
+  running as runningCluster,
+  specOf,
+  titlesOf,
+  withFacts,
+} from './fixtures.ts';
 
 const DIR = '/var/lib/postgresql/15/main';
 const ID = '7431234567890123456';
@@ -105,6 +114,8 @@ function adopting({ server: changes, file = {}, newNode = {}, oldCluster, author
   const observation = adoptedView(seen, adoption, base.fixed);
   return {
     spec,
+    adoption,
+    base,
     codes: adoptionProblems(adoption, observation, base, '/ops').map(({ code }) => code),
     plan: () =>
       planAdoption(adoption, { observation, base: { ...base, authQuery: undefined }, packageFile: undefined }),
@@ -168,6 +179,23 @@ describe('the plan of an adoption', () => {
     const queries = JSON.stringify(steps).match(/(?<=auth_query = ).*?(?=\\n)/g);
     expect(new Set(queries)).toEqual(new Set([AUTH_QUERY]));
     expect(steps.map(({ kind }) => kind)).toContain('poolerAccess');
+  });
+
+  it("sets the poolers' password when it is resumed, although the old cluster had their function", () => {
+    const { spec, adoption, base } = adopting({ server: { agent: PATRONI } });
+    const observation = runningCluster(spec);
+    const [host] = observation.hosts;
+    const origin = { ...adoption.origin, ...host, isHandedOver: true };
+    const plan = planAdoption(
+      { ...adoption, origin, sources: [origin], isResumed: true, isUntouched: false },
+      {
+        observation,
+        base: { ...base, installedPool: host?.facts.files.get(PATHS.pgbouncer)?.content },
+        packageFile: undefined,
+      },
+    );
+    const kinds = stepsOf(plan.stages).map(({ kind }) => kind);
+    expect(kinds.filter((kind) => /takeOver|createDatabase|poolerAccess/.test(kind))).toEqual(['poolerAccess']);
   });
 
   it('names what the server has and the file lacks', () => {
