@@ -53,9 +53,17 @@ function standby() {
 test('a promotion that needs the archive waits until a note that cannot be removed has expired', async () => {
   const { files, prepare } = standby();
   mkdirSync(files.skip);
-  const startMs = clock.bootMs();
-  expect(await prepare()).toBe(1);
-  expect(clock.bootMs() - startMs).toBeGreaterThan(3_900);
+  const firedMs: number[] = [];
+  const recording: Clock = {
+    ...clock,
+    after: (ms, fire) =>
+      clock.after(ms, () => {
+        firedMs.push(ms);
+        fire();
+      }),
+  };
+  expect(await prepare(undefined, recording)).toBe(1);
+  expect(firedMs).toContain(4_000);
 });
 
 test('a promotion continues as soon as a slow disk has removed the note', async () => {
