@@ -1,0 +1,4 @@
+import { testSteps } from './installed-steps.ts';
+
+testSteps('0.4.0', ['update', 'apply']);
+testSteps('0.4.0', ['apply', 'update', 'apply']);
