@@ -11,6 +11,7 @@ import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { certificatesIn } from '../../features/admin/tls/certificates.ts';
+import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { isGenerated } from '../../postgres/access/conf/postgresql-conf.ts';
 import { isVerifierOf } from '../../postgres/access/sql/password-verifier.ts';
 import {
@@ -146,8 +147,13 @@ function agentObstacles(
 }
 
 /** Setup never changes a password, so it must know those that it needs. */
-export function* passwordProblems({ roles, agent }: Server, secrets: Secrets, dir: string): Generator<Problem> {
-  for (const [key, role] of Object.entries(SYSTEM_ROLES)) {
+export function* passwordProblems(
+  { roles, agent }: Server,
+  secrets: Secrets,
+  dir: string,
+  hasPoolers: boolean = true,
+): Generator<Problem> {
+  for (const [key, role] of Object.entries({ ...SYSTEM_ROLES, ...(hasPoolers && { pgbouncer: AUTH_USER }) })) {
     const verifier = roles.find(({ name }) => name === role)?.verifier;
     if (verifier && !isPasswordOf(role, verifier, secretLine(secrets, `${key}.password`)))
       yield ADOPT_ERRORS.wrongPassword({ account: `the role ${role}`, path: join(dir, `${key}.password`) });
@@ -184,7 +190,7 @@ export function adoptionProblems(
       ...certificateProblems(node, adoption, base.secrets, dir),
     ]),
     ...problemsOf(origin, [...contentObstacles(origin.server, base.spec), ...clusterObstacles(adoption, base.spec)]),
-    ...passwordProblems(origin.server, base.secrets, dir),
+    ...passwordProblems(origin.server, base.secrets, dir, hostsWith('proxy', base.spec.hosts).length > 0),
     ...always,
   ];
 }

@@ -10,6 +10,7 @@ import { OLDEST_MANAGED_MAJOR } from '../../core/model/major-versions.ts';
 import { masked } from '../../core/settings/mask.ts';
 import { parameterText } from '../../core/settings/parameter-text.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
+import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { sessionOptions } from '../../postgres/access/sql/session-settings.ts';
 import { literal } from '../../postgres/access/sql/sql-connection.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -152,7 +153,8 @@ function databaseSql(version: number): string {
     WHERE plugin IS NULL AND state IN ('catchup', 'streaming') AND application_name <> 'pg_basebackup' ORDER BY client_addr, application_name),
   'roles', ARRAY(SELECT json_build_object('name', rolname, 'verifier', rolpassword, 'isUsable',
     rolcanlogin AND coalesce(rolvaliduntil > now(), true) AND (rolreplication OR rolname <> '${SYSTEM_ROLES.replication}'))
-    FROM pg_authid WHERE rolname IN (${Object.values(SYSTEM_ROLES).map(literal).join(', ')})))`;
+    FROM pg_authid WHERE rolname IN (${Object.values(SYSTEM_ROLES).map(literal).join(', ')})
+      OR rolname = ${literal(AUTH_USER)} AND rolcanlogin AND coalesce(rolvaliduntil > now(), true)))`;
 }
 
 const CONTENTS_SQL = `WITH used AS MATERIALIZED (SELECT * FROM pg_collation

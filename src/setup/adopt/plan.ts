@@ -178,7 +178,7 @@ class AdoptionPlanner {
   #continue(first: Stage): readonly Stage[] {
     const { observation } = this.#input;
     const { cluster } = observation;
-    // The old cluster may have the poolers' function, but its role has another password.
+    // The old cluster may have the poolers' function, while its role has no password or cannot log in.
     const catalog = cluster?.catalog && { ...cluster.catalog, hasPoolerAccess: false };
     const input = { ...this.#input, observation: { ...observation, cluster: cluster && { ...cluster, catalog } } };
     const stages = makePlan(input).stages.map((stage) => ({

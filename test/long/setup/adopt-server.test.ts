@@ -151,7 +151,8 @@ describe.skipIf(machinesMissing())('a stock server on localhost, with idle slots
     await startStockServer(lab, '');
     await sqlOn(
       lab.node(1),
-      `ALTER USER postgres PASSWORD 'it''s old'; CREATE UNLOGGED TABLE cart AS SELECT 42; SELECT pg_create_physical_replication_slot('wal', true)`,
+      `ALTER USER postgres PASSWORD 'it''s old'; CREATE UNLOGGED TABLE cart AS SELECT 42; SELECT pg_create_physical_replication_slot('wal', true);
+      CREATE USER kornak_pgbouncer PASSWORD 'own-pooler'`,
     );
     slots = await sqlOn(lab.node(1), SLOTS);
   }, 600_000);
@@ -164,6 +165,8 @@ describe.skipIf(machinesMissing())('a stock server on localhost, with idle slots
     await lab.operator.run(
       `echo "it's old" > main.secrets/superuser.password; sed 's|/main$|/other|' cluster.yml > other.yml`,
     );
+    expect(await errorOf('kornakctl setup apply cluster.yml --force')).toMatch(/KN2406.*kornak_pgbouncer/);
+    await lab.operator.run('echo own-pooler > main.secrets/pgbouncer.password');
     expect(await errorOf('kornakctl setup apply other.yml --force')).toContain('KN2405');
     expect(await lab.node(1).run('find /etc -path "/etc/kornak/*.json" -o -name "*.before-kornak"')).toBe('');
   });
@@ -190,6 +193,11 @@ describe.skipIf(machinesMissing())('a stock server on localhost, with idle slots
     expect(await lab.node(1).run(`PGPASSWORD="it's old" psql -XAt -h localhost -U postgres -c 'SHOW work_mem'`)).toBe(
       '7MB',
     );
+  });
+
+  it("keeps the password of the user's own pooler", async () => {
+    const login = `PGPASSWORD=own-pooler psql -XAt -h localhost -U kornak_pgbouncer -d postgres -c 'SELECT user'`;
+    expect(await lab.node(1).run(login)).toBe('kornak_pgbouncer');
   });
 
   it('adds a bare node later', async () => {

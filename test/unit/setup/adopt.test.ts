@@ -312,6 +312,12 @@ describe('the checks of an adoption', () => {
     ).toEqual([]);
   });
 
+  it("needs the password of an existing pooler's role, unless it installs no pooler", () => {
+    const server = { roles: [{ name: 'kornak_pgbouncer', verifier: `md5${'0'.repeat(32)}`, isUsable: true }] };
+    expect(adopting({ server }).codes).toEqual(['KN2406']);
+    expect(adopting({ server, file: { proxy: { hosts: [] } } }).codes).toEqual([]);
+  });
+
   it('verifies an MD5 password', () => {
     const roles = [{ name: 'postgres', verifier: 'md53175bce1d3201d16594cebf9d7eb3f9d', isUsable: true }];
     const count = (password: string) =>
