@@ -25,6 +25,7 @@ const NEWER_PROTECTIONS = new Set([
   'a shorter timeout for all TCP connections (net.ipv4.tcp_retries2)',
   'logins that wait during a failover',
   "PgBouncer's source filter",
+  'cache warming',
 ]);
 const isUnavailable = machinesMissing() !== undefined || !historyHasRelease('0.3.0');
 
