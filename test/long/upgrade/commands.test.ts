@@ -1,6 +1,7 @@
 // Runs each command line with the kornakctl of the previous release and with this one, on one cluster.
 import { expect, test } from 'vitest';
 import { isRecord } from '../../../src/core/model/json-record.ts';
+import { isAtLeast } from '../../../src/features/repository/pgbackrest/run.ts';
 import { kornakAt } from '../../../src/local/cluster/product.ts';
 import { run } from '../../../src/local/process/run.ts';
 import { LONG_LEASE, ownCluster, startPair } from '../../support/cluster-fixtures.ts';
@@ -42,14 +43,14 @@ function fieldsOf(value: unknown, path = ''): readonly string[] {
   return [path, ...Object.entries(value).flatMap(([name, item]) => fieldsOf(item, `${path}.${name}`))];
 }
 
-test.skipIf(!historyHasRelease('0.4.0')).each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'] as const)(
+test.skipIf(!historyHasRelease('0.4.0')).each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'] as const)(
   'kornakctl keeps the exit codes and JSON fields of release %s',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
   async (version) => {
     const release = kornakAt(await buildRelease(version));
     const { leader } = await startPair(await ownCluster({ members: ['a', 'b'], dcs: { kornak: LONG_LEASE } }));
     const codes = [];
-    for (const line of version >= '0.7.0' ? [...LINES, ...SINCE_0_7] : LINES) {
+    for (const line of isAtLeast(version, '0.7.0') ? [...LINES, ...SINCE_0_7] : LINES) {
       const before = await run(release.ctl(leader.file, ...line.split(' ')));
       const now = await leader.ctl(...line.split(' '));
       codes.push(before.code);

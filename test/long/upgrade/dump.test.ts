@@ -6,11 +6,11 @@ import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-ch
 
 const COUNT = 'select count(*) as value from orders';
 
-test.skipIf(!historyHasRelease('0.8.0'))(
-  'a dump of 0.8.0 is restored on its own server and on a new one',
+test.skipIf(!historyHasRelease('0.8.0')).each(['0.8.0', '0.9.0'] as const)(
+  'a dump of %s is restored on its own server and on a new one',
   { timeout: BUILD_TIMEOUT_MS },
-  async () => {
-    const released = await import(`${await buildRelease('0.8.0')}/dist/features/dump/create.js`);
+  async (version) => {
+    const released = await import(`${await buildRelease(version)}/dist/features/dump/create.js`);
     const old = await startLoginServer(15);
     await old.change({ kind: 'create-database', name: 'shop' });
     await old.createUser('app', { database: 'shop', access: 'owner' });

@@ -22,7 +22,7 @@ const TABLES = `create table jobs (id int primary key) partition by range (id);
   insert into jobs values (1); insert into retries values (1, 1); insert into tags values (1); insert into tagged values (1)`;
 const KEYS = `select count(*) as value from pg_constraint where conname in ('retries_job_fkey', 'tagged_tag_fkey')`;
 
-describe.skipIf(!historyHasRelease('0.7.0') || binDirOf(17) === undefined).each(['0.7.0', '0.8.0'] as const)(
+describe.skipIf(!historyHasRelease('0.7.0') || binDirOf(17) === undefined).each(['0.7.0', '0.8.0', '0.9.0'] as const)(
   'an import that %s began',
   (version) => {
     let released: { startImport: typeof startImport; finishImport: typeof finishImport };

@@ -1,8 +1,7 @@
 // The stored formats that release 0.8.0 added, or whose readers changed after it. The long tier resumes its imports and windows.
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { ARCHIVE_NOTES } from '../../../src/config/features/backup-commands.ts';
 import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
 import { decodeLast, encodeLast } from '../../../src/core/layout/own-keys.ts';
@@ -12,7 +11,6 @@ import { type Ledger, mergeLedgers } from '../../../src/features/alerts/ledger/l
 import { queueOf, withQueued } from '../../../src/features/alerts/ledger/queue.ts';
 import { type Change, withChange } from '../../../src/features/alerts/ledger/transitions.ts';
 import { changeState, damagedIn, recordAt, stamped, stateOf } from '../../../src/features/backup/records.ts';
-import type { FeatureKeys } from '../../../src/features/feature.ts';
 import { isAlertName } from '../../../src/features/health/catalog.ts';
 import { readWindowState } from '../../../src/features/health/facts/window.ts';
 import { HISTORY_API } from '../../../src/features/history/api.ts';
@@ -29,6 +27,7 @@ import { WINDOW_SETTINGS } from '../../../src/setup/render/window-files.ts';
 import { queryUsage, sliceOf } from '../../support/mock-history.ts';
 import { decode } from '../setup/fixtures.ts';
 import { released } from './released.ts';
+import { directoryWith, keysOf } from './stored-places.ts';
 
 interface Stored extends Record<
   'member' | 'last' | 'slots' | 'import' | 'alertNames' | 'spec' | 'recordId' | 'load',
@@ -44,20 +43,8 @@ const WRITTEN_MS = Date.parse('2027-01-01T12:00:00Z');
 let dir: string;
 
 beforeEach(async () => {
-  dir = await mkdtemp(join(tmpdir(), 'kornak-compat-'));
-  for (const [name, text] of Object.entries(files)) await writeFile(join(dir, name), text);
+  dir = await directoryWith(files);
 });
-afterEach(() => rm(dir, { recursive: true }));
-
-function keysOf(texts: Record<string, string>): FeatureKeys {
-  const all = new Map(Object.entries(texts).map(([key, text]) => [key, { key, value: JSON.parse(text) }]));
-  return {
-    get: (key: string) => all.get(key),
-    list: (prefix: string) => [...all.values()].filter(({ key }) => key.startsWith(prefix)),
-    update: (key: string, change: (value: unknown) => unknown) =>
-      Promise.resolve(all.set(key, { key, value: change(all.get(key)?.value) })),
-  } as unknown as FeatureKeys;
-}
 
 async function storedLedger(): Promise<Ledger> {
   const file = new LedgerFile(dir, { log: vi.fn() });
