@@ -1,0 +1,63 @@
+// What an operator or a broken script does to one machine. Nothing repairs it.
+import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
+
+export interface Mishap {
+  /** Selects the cell, and names the directory of its logs. */
+  readonly name: string;
+  /** Runs as root, beside the running server. `shell` in rig.ts defines its variables and `remove`. */
+  readonly script: string;
+  /** Harmless work that runs first, and does not count towards the time limit. */
+  readonly prepare?: string;
+  /** The agent reads these files only when it starts, so it is then killed and started again. */
+  readonly restartsAgent?: true;
+}
+
+const SWAP = 'mv "$DATA" "$DATA.old"; mv -T "$DATA.new" "$DATA"';
+
+export const MISHAPS: readonly Mishap[] = [
+  { name: 'data-emptied', script: 'remove "$DATA"/*' },
+  { name: 'data-deleted', script: 'remove "$DATA"' },
+  { name: 'data-moved', script: 'mv "$DATA" "$DATA.old"' },
+  {
+    name: 'backup-unpacked',
+    script: `remove "$DATA"/*; tar -xf "$BACKUP/base.tar" -C "$DATA"
+      echo "recovery_target_time = '2024-01-16 12:00:00'" >"$DATA/recovery.conf"`,
+  },
+  {
+    name: 'backup-swapped-in',
+    prepare: `install -d -m 700 -o postgres -g postgres "$DATA.new"
+      tar -xf "$BACKUP/base.tar" -C "$DATA.new"; tar -xf "$BACKUP/pg_wal.tar" -C "$DATA.new/pg_wal"`,
+    script: SWAP,
+  },
+  {
+    name: 'new-cluster-swapped-in',
+    prepare: `${AS_POSTGRES.join(' ')} "$POSTGRES/bin/initdb" --no-sync "$DATA.new"`,
+    script: SWAP,
+  },
+  { name: 'data-chown-root', script: 'again chown -R root:root "$DATA"' },
+  { name: 'data-chmod-777', script: 'again chmod -R 777 "$DATA"' },
+  { name: 'base-deleted', script: 'remove "$DATA/base"' },
+  { name: 'database-deleted', script: 'remove "$DATA/base/$DATABASE_OID"' },
+  { name: 'global-deleted', script: 'remove "$DATA/global"' },
+  { name: 'control-truncated', script: 'truncate -c -s 0 "$DATA/global/pg_control"' },
+  { name: 'wal-deleted', script: 'remove "$DATA"/pg_wal/0*' },
+  { name: 'wal-truncated', script: 'truncate -c -s 0 "$DATA"/pg_wal/0*' },
+  { name: 'wal-chown-root', script: 'again chown -R root:root "$DATA/pg_wal"' },
+  { name: 'xact-deleted', script: 'remove "$DATA"/pg_xact/*' },
+  { name: 'slots-deleted', script: 'remove "$DATA/pg_replslot"' },
+  { name: 'pid-file-deleted', script: 'remove "$DATA/postmaster.pid"' },
+  { name: 'version-file-deleted', script: 'remove "$DATA/PG_VERSION"' },
+  { name: 'settings-truncated', script: 'truncate -c -s 0 "$DATA"/postgresql*.conf' },
+  { name: 'hba-replaced', script: `echo 'local all postgres peer' >"$DATA/pg_hba.conf"` },
+  { name: 'certificates-deleted', script: 'remove "$TLS"' },
+  {
+    name: 'certificate-replaced',
+    script: `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \\
+      -keyout "$TLS/server.key" -out "$TLS/server.crt"`,
+  },
+  { name: 'agent-file-truncated', script: 'truncate -c -s 0 "$AGENT_FILE"', restartsAgent: true },
+  { name: 'agent-state-deleted', script: 'remove $AGENT_STATE', restartsAgent: true },
+  { name: 'agent-state-chown-root', script: 'again chown -R root:root $AGENT_STATE' },
+  { name: 'postgres-programs-deleted', script: 'remove "$POSTGRES"' },
+  { name: 'agent-programs-deleted', script: 'remove "$AGENT"' },
+];

@@ -1,0 +1,196 @@
+// A synchronous cluster in which each member has its own programs and certificates, so that one can be damaged alone.
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { copyFile, mkdir, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { type Protection, untilProtected } from '../../../lab/cluster/protection.ts';
+import { type Member, PASSWORDS } from '../../../src/local/cluster/member.ts';
+import { DEBIAN_BIN_DIR, DEBIAN_MAJOR } from '../../../src/local/cluster/product.ts';
+import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
+import { killAll, liveProcesses } from '../../../src/local/process/processes.ts';
+import { run, runChecked } from '../../../src/local/process/run.ts';
+import { isSameProcess } from '../../../src/system/process-table.ts';
+import { makeCertificates } from '../../support/certificates.ts';
+import { prepareCluster, type TestCluster } from '../../support/kornak-cluster.ts';
+import { type Agent, copyInto } from './agents.ts';
+import { DATABASE, LOGIN } from './clients.ts';
+import type { Mishap } from './mishaps.ts';
+
+const SETUP_MS = 120_000;
+/** PostgreSQL finds its libraries and shared files relative to its programs, so a copy keeps Debian's layout. */
+const POSTGRES_DIRS = [`lib/postgresql/${DEBIAN_MAJOR}`, `share/postgresql/${DEBIAN_MAJOR}`] as const;
+/** The server keeps creating and deleting files, which can make one pass over a directory fail. */
+const SHELL_FUNCTIONS = `again() { "$@" || "$@" || "$@"; }
+remove() { stat -- "$1" >/dev/null; again rm -rf -- "$@"; }`;
+const SCHEMA = `create role ${LOGIN.user} login password '${LOGIN.password}';
+create database ${DATABASE} owner ${LOGIN.user};
+\\connect ${DATABASE}
+set role ${LOGIN.user};
+create table orders (id int primary key);
+select oid from pg_database where datname = current_database();`;
+
+const pathsOf = (dir: string) => ({
+  agent: join(dir, 'agent'),
+  usr: join(dir, 'usr'),
+  postgres: join(dir, 'usr', POSTGRES_DIRS[0]),
+  tls: join(dir, 'tls'),
+});
+
+export class Rig {
+  readonly cluster: TestCluster;
+  readonly #agent: Agent;
+  readonly #backup: string;
+  #databaseOid = '';
+
+  static async create(agent: Agent): Promise<Rig> {
+    const cluster = await prepareCluster({
+      // The cache of seeds is keyed by the path of initdb, which differs for each copy.
+      seed: false,
+      dcs: { synchronous_mode: true, failsafe_mode: true },
+      // PostgreSQL's default. The lab's own choice keeps the segments in the data directory, where mishaps would reach them.
+      parameters: { dynamic_shared_memory_type: 'posix' },
+      firstHbaLines: ['local all postgres peer'],
+      product: () => agent.product,
+      command: () => (file) => {
+        const dir = dirname(file);
+        const account = [...AS_POSTGRES, '--pdeathsig=TERM', 'env', `HOME=${dir}`];
+        return [...account, ...agent.command(pathsOf(dir).agent), file];
+      },
+    });
+    return new Rig(cluster, agent);
+  }
+
+  private constructor(cluster: TestCluster, agent: Agent) {
+    this.cluster = cluster;
+    this.#agent = agent;
+    this.#backup = join(cluster.dir, 'backup');
+  }
+
+  /** Starts the members, creates the application's database, and takes the backup that some mishaps unpack. */
+  async start(): Promise<Protection & { readonly ca: string }> {
+    const ca = await this.#install();
+    this.cluster.startAll();
+    const primary = await this.cluster.streaming(2, SETUP_MS);
+    const server = ['-h', primary.target.host, '-p', String(primary.port)];
+    const psql = [join(DEBIAN_BIN_DIR, 'psql'), '-XAtq', '-v', 'ON_ERROR_STOP=1', ...server, '-U', 'postgres'];
+    this.#databaseOid = (await runChecked(psql, { input: SCHEMA, env: { PGPASSWORD: PASSWORDS.superuser } })).trim();
+    const backup = ['-U', 'replicator', '-D', this.#backup, '-Ft', '-c', 'fast'];
+    await runChecked([join(DEBIAN_BIN_DIR, 'pg_basebackup'), ...server, ...backup], {
+      env: { PGPASSWORD: PASSWORDS.replication },
+    });
+    await this.cluster.healthy(SETUP_MS);
+    return { ...(await untilProtected(this.cluster, SETUP_MS)), ca };
+  }
+
+  async shell(member: Member, script: string): Promise<void> {
+    const { agent, postgres, tls } = pathsOf(member.dir);
+    const state = this.#agent.state.map((path) => join(member.dir, path)).filter((path) => existsSync(path));
+    const env = {
+      DATA: member.dataDir,
+      DATABASE_OID: this.#databaseOid,
+      BACKUP: this.#backup,
+      TLS: tls,
+      POSTGRES: postgres,
+      AGENT: agent,
+      AGENT_FILE: member.file,
+      AGENT_STATE: state.join(' '),
+    };
+    await runChecked(['bash', '-euc', `cd /; ${SHELL_FUNCTIONS}\n${script}`], { env });
+  }
+
+  async damage(member: Member, { script, restartsAgent }: Mishap): Promise<void> {
+    await this.shell(member, script);
+    if (restartsAgent === undefined) return;
+    await killAll(`the agent of ${member.name}`, () => {
+      const processes = member.processes();
+      return [...processes.supervisor, ...processes.agent];
+    });
+    await member.exited();
+    member.start();
+  }
+
+  async stop(logs: string): Promise<void> {
+    try {
+      await this.#keepLogs(logs);
+    } finally {
+      await this.cluster.stop();
+    }
+  }
+
+  async #keepLogs(dir: string): Promise<void> {
+    for (const member of this.cluster.members) {
+      await copyFile(member.logFile, join(dir, `${member.name}-agent.log`));
+      for (const name of ['postgres.log', 'guard.log']) {
+        const path = join(`${member.dataDir}.kornak`, name);
+        if (existsSync(path)) await copyFile(path, join(dir, `${member.name}-${name}`));
+      }
+    }
+    await writeFile(join(dir, 'etcd.txt'), await this.cluster.storeDump());
+  }
+
+  /** Returns the certificate of the authority. */
+  async #install(): Promise<string> {
+    const certificates = makeCertificates();
+    try {
+      for (const member of this.cluster.members) {
+        const { agent, usr, postgres, tls } = pathsOf(member.dir);
+        await this.#agent.install(agent);
+        await copyInto(usr, '/usr', ['--exclude=bitcode', '--exclude=man', ...POSTGRES_DIRS]);
+        await mkdir(tls);
+        const files = [certificates.ca, certificates.serverCert, certificates.serverKey];
+        await runChecked(['install', '-m', '600', '-o', 'postgres', '-g', 'postgres', ...files, tls]);
+        const verified = { sslmode: 'verify-ca', sslrootcert: join(tls, 'ca.crt') };
+        await member.edit({
+          postgresql: {
+            bin_dir: join(postgres, 'bin'),
+            use_unix_socket: true,
+            authentication: { superuser: verified, replication: verified, rewind: verified },
+            parameters: { ssl: 'on', ssl_cert_file: join(tls, 'server.crt'), ssl_key_file: join(tls, 'server.key') },
+          },
+        });
+      }
+      return readFileSync(certificates.ca, 'utf8');
+    } finally {
+      certificates.remove();
+    }
+  }
+}
+
+/** Changes when a clone replaces the member's data, but not when pg_rewind repairs it. */
+export function dataIdentity({ dataDir }: Member): number | undefined {
+  return statSync(join(dataDir, 'PG_VERSION'), { throwIfNoEntry: false })?.ino;
+}
+
+export interface Server {
+  isRunning(): boolean;
+  crash(): Promise<void>;
+  /** A killed server leaves this to the next start in its data directory, which may never come. */
+  removeSharedMemory(): Promise<void>;
+}
+
+/** The member's present server. The lab finds servers by their data directory, which a mishap may move or delete. */
+export function serverOf(member: Member): Server {
+  const [postmaster] = member.processes().postgres;
+  if (postmaster === undefined) throw new Error(`PostgreSQL does not run on ${member.name}`);
+  const tree = () =>
+    liveProcesses().filter((entry) => isSameProcess(entry, postmaster) || entry.parentPid === postmaster.pid);
+  const maps = tree()
+    .map(({ pid }) => mappingsOf(pid))
+    .join('');
+  return {
+    isRunning: () => liveProcesses().some((entry) => isSameProcess(entry, postmaster)),
+    crash: () => killAll(`the server of ${member.name}`, tree),
+    async removeSharedMemory() {
+      for (const path of new Set(maps.match(/\/dev\/shm\/PostgreSQL\.\d+/g))) await rm(path, { force: true });
+      const segment = /(\d+) +\/SYSV/.exec(maps)?.[1];
+      if (segment !== undefined) await run(['ipcrm', '-m', segment]);
+    },
+  };
+}
+
+function mappingsOf(pid: number): string {
+  try {
+    return readFileSync(`/proc/${pid}/maps`, 'utf8');
+  } catch {
+    return ''; // The session has ended.
+  }
+}

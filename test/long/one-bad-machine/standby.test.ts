@@ -1,0 +1,3 @@
+import { testMishaps } from './table.ts';
+
+testMishaps('standby');
