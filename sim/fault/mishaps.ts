@@ -10,6 +10,7 @@ import { onceHealthy, withOnlySharedFault } from './shared-faults.ts';
 /** Long enough for the leader to publish its position. */
 const PUBLISH_MS = 15_000;
 const JUDGE_MS = 45_000;
+const BRIEF_OBSTACLE_MS = 14_000;
 const FIRST_LOCK_MS = 10_000;
 const FIRST_LSN = 0x1500000;
 const BULK_BYTES = 20 * 2 ** 20;
@@ -46,16 +47,20 @@ function signalShutdown(scene: Scene): void {
   expectSuccessor(scene);
 }
 
+/** The former primary's rewind cannot start. With even seeds, the obstacle is gone before the third attempt. */
 function blockRewind({ cluster, leader, primary: { files } }: Scene): void {
+  const { agenda, options } = cluster;
+  const { host } = leader;
+  const isBrief = options.seed % 2 === 0;
   files.blocksRewind = true;
   cluster.crash(leader);
-  cluster.agenda.after(PUBLISH_MS, () => {
+  agenda.after(PUBLISH_MS, () => {
     cluster.boot(leader);
+    if (isBrief) agenda.after(BRIEF_OBSTACLE_MS, () => (files.blocksRewind = false));
     expectLater(
       cluster,
-      'the former primary keeps its data',
-      () => leader.host.disk.files === files,
-      () => (files.blocksRewind = false),
+      `the former primary rejoins ${isBrief ? 'with its own data' : 'as a clone'}`,
+      () => host.server?.follow !== undefined && (host.disk.files === files) === isBrief,
     );
   });
 }

@@ -47,6 +47,12 @@ export const MISHAP_MUTANTS: readonly Mutant[] = [
     (seen, memory) => [withPlainFailure(seen), memory],
   ),
   mutant(
+    'blocked-rewind-retried-forever',
+    'the clone after a rewind that keeps failing to start',
+    'blocked-rewind',
+    (seen, memory) => [seen, { ...memory, unstartedRewinds: 0 }],
+  ),
+  mutant(
     'ahead-standby-repaired',
     'the hold on a standby that is ahead of its primary',
     'unchecked-recovery',

@@ -153,6 +153,8 @@ export const LIMITS = {
   /** With the delays between them, these take at least a minute. */
   crashRecoveryTries: 6,
   rewindTries: 2,
+  /** With the delays after them, these take about 25 s, so a brief obstacle costs no clone. */
+  unstartedRewinds: 3,
   promoteTries: 2,
   /** The first delay after a failed job. It doubles with each attempt, up to the maximum. */
   holdOffMs: 1_000,

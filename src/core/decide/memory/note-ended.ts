@@ -128,6 +128,7 @@ function noteClone(before: Memory, ended: FinishedJob): Noted {
     unprovenClones: mem.unprovenClones + 1,
     cloneWantedMs: undefined,
     rewindTries: 0,
+    unstartedRewinds: 0,
     reclone: undefined,
     recorded: undefined,
     role: 'replica' as RoleSeen,
@@ -149,14 +150,25 @@ function clonedText({ job }: FinishedJob): string {
   return source === undefined ? 'restored from a backup, without a leader' : `created the replica from ${source}`;
 }
 
-function noteRewind(mem: Memory, ended: FinishedJob): Noted {
+/** pg_rewind has not run, so the data is intact. The divergence is recorded again, because its record may be what was missing. */
+function noteUnstartedRewind(mem: Memory, ended: FinishedJob): Noted {
+  const unstartedRewinds = mem.unstartedRewinds + (ended.wasCancelled === true ? 0 : 1);
+  return {
+    memory: retryLater({ ...mem, unstartedRewinds, recorded: undefined }, ended, RECORD_BACKOFF_TRIES),
+    events: [failed(ended)],
+  };
+}
+
+/** Data that could not be set aside gets another rewind first, because an operator may have removed the obstacle to that. */
+function noteAside(mem: Memory, ended: FinishedJob): Noted {
+  return noteRefusal({ ...mem, unstartedRewinds: Math.min(mem.unstartedRewinds, LIMITS.unstartedRewinds - 1) }, ended);
+}
+
+function noteRewind(before: Memory, ended: FinishedJob): Noted {
+  if (ended.outcome.kind === 'failed' && ended.outcome.wasUnprepared === true)
+    return noteUnstartedRewind(before, ended);
+  const mem = { ...before, unstartedRewinds: 0 };
   if (ended.outcome.kind === 'failed') {
-    // pg_rewind has not run, so the data can still be rewound. The divergence record may be what was missing.
-    if (ended.outcome.wasUnprepared === true)
-      return {
-        memory: retryLater({ ...mem, recorded: undefined }, ended, RECORD_BACKOFF_TRIES),
-        events: [failed(ended)],
-      };
     // An unreachable source does not count as a failed rewind: a clone would fail too.
     const rewindTries = mem.rewindTries + (ended.outcome.wasUnreached === true ? 0 : 1);
     return { memory: retryLater({ ...mem, rewindTries }, ended, rewindTries), events: [failed(ended)] };
@@ -301,7 +313,7 @@ const NOTES: Readonly<Record<FinishedJob['job']['kind'], Note>> = {
   rewind: noteRewind,
   checkpoint: noteOtherJob,
   copySlots: noteCopy,
-  setAside: noteRefusal,
+  setAside: noteAside,
   prePromote: notePrePromote,
   restart: noteRestart,
 };

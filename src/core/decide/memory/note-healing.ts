@@ -11,7 +11,14 @@ import { LIMITS } from '../limits.ts';
 
 type HealingFacts = Pick<
   Memory,
-  'healing' | 'reclone' | 'recorded' | 'asideRefused' | 'notStreamingSinceMs' | 'progress' | 'restartedForLibrary'
+  | 'healing'
+  | 'reclone'
+  | 'recorded'
+  | 'asideRefused'
+  | 'notStreamingSinceMs'
+  | 'progress'
+  | 'restartedForLibrary'
+  | 'unstartedRewinds'
 >;
 
 const HEALTHY: HealingFacts = {
@@ -22,6 +29,7 @@ const HEALTHY: HealingFacts = {
   notStreamingSinceMs: undefined,
   progress: undefined,
   restartedForLibrary: false,
+  unstartedRewinds: 0,
 };
 
 /** Tracks a standby's progress. A primary, or a standby that streams and replays, is healthy, which resets its repair state. */

@@ -13,6 +13,7 @@ import {
   type Disposal,
   disposalForReclone,
   disposalOf,
+  givesUpUnstartedRewind,
   keepForOperator,
   recloneBroken,
   type RewindProblem,
@@ -140,6 +141,8 @@ function repair(ctx: Context): Ruling | undefined {
   if (it.replacesAll) return replaceData(ctx, it.why, recorded.id, disposalForReclone(ctx));
   const obstacle = obstacleToRewind(ctx, it.control);
   if (obstacle !== undefined) return withoutRewind(ctx, obstacle.problem, `${it.why}; ${obstacle.why}`, recorded.id);
+  if (givesUpUnstartedRewind(ctx))
+    return replaceData(ctx, `${it.why}; pg_rewind could not be started`, recorded.id, 'moveAside');
   const source = repairSource(ctx);
   const from = source?.target;
   const tries = ctx.mem.rewindTries + 1;

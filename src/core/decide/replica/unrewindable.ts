@@ -28,6 +28,14 @@ export function disposalOf(ctx: Context, problem: RewindProblem): Disposal {
   return setting === false && !leadsStandby(ctx) ? 'keep' : 'moveAside';
 }
 
+/**
+ * Whether a rewind that keeps failing to start gives way to a clone. The data is intact, so the caller moves it aside
+ * even where a failed rewind would delete it. If the settings keep it in place, the rewind is retried instead.
+ */
+export function givesUpUnstartedRewind(ctx: Context): boolean {
+  return ctx.mem.unstartedRewinds >= LIMITS.unstartedRewinds && disposalOf(ctx, 'failed') !== 'keep';
+}
+
 /** For data that are replaced without trying pg_rewind. Either setting also lets a reinit delete them, as Patroni's does. */
 export function disposalForReclone({ config, mem }: Context): Disposal {
   if (mem.reclone?.removesData === true) return 'remove';

@@ -12,6 +12,8 @@ export interface RepairMemory {
   readonly bootstrapServer: { readonly pid: number; readonly sinceMs: number } | undefined;
   /** Tries in the current repair. After a bounded number it moves on to the next method. */
   readonly rewindTries: number;
+  /** Consecutive rewinds that failed before pg_rewind could start. */
+  readonly unstartedRewinds: number;
   /** Completed clones since this member last streamed. */
   readonly unprovenClones: number;
   readonly cloneTries: number;
@@ -39,6 +41,7 @@ export const INITIAL_REPAIR_MEMORY: RepairMemory = {
   bootstrapFailed: false,
   bootstrapServer: undefined,
   rewindTries: 0,
+  unstartedRewinds: 0,
   unprovenClones: 0,
   cloneTries: 0,
   crashRecovered: false,
