@@ -35,7 +35,7 @@ describe('a former primary rejoins', () => {
     mkdirSync(archive);
     if (bench.account !== undefined) chownSync(archive, bench.account.uid, bench.account.gid);
     const archive_command = `test -e ${archive}/open && cp %p ${archive}/%f`;
-    const archiving = { archive_mode: 'on', archive_command };
+    const archiving = { archive_mode: 'on', archive_command, logging_collector: 'on' };
     a = await bench.primary('a', { ...SETTINGS, parameters: { ...SETTINGS.parameters, ...archiving } });
     b = await bench.standby('b', a);
     await a.sql('CREATE TABLE kept (n int)', 'INSERT INTO kept VALUES (1)');
@@ -46,7 +46,7 @@ describe('a former primary rejoins', () => {
       ),
     );
     await b.done({ kind: 'cutOff', settings: SETTINGS });
-    await a.sql('INSERT INTO kept VALUES (666)', 'SELECT pg_switch_wal()');
+    await a.sql('INSERT INTO kept VALUES (666)', "DO $$BEGIN RAISE LOG 'last words'; END$$", 'SELECT pg_switch_wal()');
     await b.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS });
     await b.sql('INSERT INTO kept VALUES (2)');
     await b.done({ kind: 'checkpoint' });
@@ -138,6 +138,12 @@ describe('a former primary rejoins', () => {
     });
     expect(await a.standbyStatus()).toMatchObject({ timeline: 2, replayedAll: true });
     for (const path of own) expect(readFileSync(path, 'utf8')).toContain('by hand');
+  });
+
+  test('its log from before the crash has outlasted the rewind', () => {
+    const { dataDir, stateDir } = a.options;
+    const found = execFileSync('grep', ['-rl', 'LOG:  last words', dataDir, stateDir], { encoding: 'utf8' });
+    expect(found).toContain(`${stateDir}/logs-before-rewind-`);
   });
 
   test('a directory whose rewind lost its source is never started, and is set aside intact (known failure 64)', async () => {

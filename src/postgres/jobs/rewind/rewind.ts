@@ -1,5 +1,6 @@
 import type { Job, JobFacts } from '../../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
+import { keepLogs } from './keep-logs.ts';
 import { readyRemote } from './remote-source.ts';
 import { archiveReady, fetchFromArchive, serverSetting } from '../archiving/archive-ready.ts';
 import { copyToolEnvironment, runDataWriter } from '../context/copy-programs.ts';
@@ -63,9 +64,15 @@ async function prepare(context: JobContext, job: Rewind): Promise<void> {
     throw new JobFailure(POSTGRES_ERRORS.divergenceNotRecorded({ id: job.record }));
   await assertNoPendingRestore(options);
   await prepareFilledDirectory(options);
-  await archiveReady(context);
-  await keepBacklog(context, 'replaced');
-  await saveOwnFiles(context);
+  // The logs are copied during the other steps, so that they usually add no time.
+  const logs = keepLogs(options, job.record, context.deadline);
+  try {
+    await archiveReady(context);
+    await keepBacklog(context, 'replaced');
+    await saveOwnFiles(context);
+  } finally {
+    await logs;
+  }
 }
 
 async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLogin): Promise<void> {
