@@ -47,7 +47,15 @@ async function* walk(dir: string, prefix: string, options: WalkOptions): AsyncGe
   }
 }
 
-/** Like `rm -rf`: it follows no link, and a missing path is not an error. */
+/** Whether the process lacks the permission for a file operation. */
+export function isDenied(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && (error.code === 'EACCES' || error.code === 'EPERM');
+}
+
+/**
+ * Like `rm -rf`: it follows no link, and a missing path is not an error. If it may not remove some entries, it removes
+ * all others before it throws.
+ */
 export async function removeTree(path: string): Promise<void> {
   const stats = await lstat(path).catch(ignoreMissing);
   if (stats?.isDirectory() === true) await removeEntries(path);
@@ -55,15 +63,23 @@ export async function removeTree(path: string): Promise<void> {
   await rm(path, { recursive: true, force: true, maxRetries: 5 });
 }
 
-async function removeEntries(dir: string): Promise<void> {
+/** Like `removeTree`, but it keeps the directory itself, and the entries in it with the names in `kept`. */
+export async function removeEntries(dir: string, kept: readonly string[] = []): Promise<void> {
   const files: string[] = [];
-  const unlinkFiles = () => allEnded(files.splice(0).map((file) => unlink(file).catch(ignoreMissing)));
+  let denied: unknown;
+  const noteDenied = (error: unknown): void => {
+    if (isDenied(error)) denied ??= error;
+    else ignoreMissing(error);
+  };
+  const unlinkFiles = () => allEnded(files.splice(0).map((file) => unlink(file).catch(noteDenied)));
   const entries = await opendir(dir, { bufferSize: NAMES_PER_READ }).catch(ignoreMissing);
   for await (const dirent of entries ?? []) {
+    if (kept.includes(dirent.name)) continue;
     const path = join(dir, dirent.name);
-    if (dirent.isDirectory()) await removeTree(path);
+    if (dirent.isDirectory()) await removeTree(path).catch(noteDenied);
     else files.push(path);
     if (files.length === UNLINKS_AT_ONCE) await unlinkFiles();
   }
   await unlinkFiles();
+  if (denied !== undefined) throw denied;
 }

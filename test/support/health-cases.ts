@@ -468,6 +468,7 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   },
   inspection_copy: inspection({ inspection_copy: '/copy' }),
   unreadable_file: inspection({ unreadable_files: ['/data/pg_hba.conf.bak'] }),
+  unwritable_directory: inspection({ unwritable_directories: ['/data/old'] }),
   set_aside_copy: inspection({ set_aside: [{ path: '/data.failed', since_ms: 0, bytes: GB }] }),
   wal_at_risk: { c: publishes({ wal: { state: 'ahead' } }) },
   wal_unchecked: { c: publishes({ walUnchecked: true }) },

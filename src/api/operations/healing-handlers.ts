@@ -1,10 +1,12 @@
 import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
 import { API_ERRORS } from '../../errors/api.ts';
+import { KornakError } from '../../errors/kornak-error.ts';
+import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
+import type { Problem } from '../../errors/problem.ts';
 import { type Answer, errorText, json, text } from '../http/answer.ts';
 import { outcomeProblem } from './outcome-problem.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { lacksSpace } from '../../core/model/healing.ts';
-import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 
 const INVALID_REMOVAL = errorText(400, API_ERRORS.invalidField({ field: 'remove_data', expected: 'true or false' }));
 
@@ -43,10 +45,17 @@ export async function deleteDivergence({ path }: ApiRequest, { runtimeApi }: Han
   if (id === undefined) return errorText(400, API_ERRORS.divergenceIdMissing());
   const outcome = await runtimeApi
     .discardDivergence(id)
-    .catch((error: unknown) => ({ kind: 'notDone', why: String(error) }) as const);
+    .catch((error: unknown) => leftOver(error) ?? ({ kind: 'notDone', why: String(error) } as const));
+  if ('code' in outcome) return errorText(503, outcome);
   if (outcome.kind === 'done') return text(200, `divergence ${id} is discarded`);
   if (outcome.kind === 'absent') return errorText(404, API_ERRORS.noSuchDivergence({ id }));
   return errorText(503, outcomeProblem(outcome, API_ERRORS.divergenceNotDiscarded));
+}
+
+/** A discard that left files behind keeps its own error, whose hint says what to do with them. */
+function leftOver(error: unknown): Problem | undefined {
+  const isLeftOver = error instanceof KornakError && error.problem.code === POSTGRES_ERRORS.filesLeftOver.code;
+  return isLeftOver ? error.problem : undefined;
 }
 
 /** Everything after the endpoint's path, so that an ID with extra segments matches no record. */

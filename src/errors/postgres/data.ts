@@ -131,6 +131,16 @@ export const DATA_ERRORS = {
     message: 'cannot empty {path}: {mount} is a mount point inside it',
     hint: 'mount that volume elsewhere and replace it with a symbolic link',
   }),
+  undeletableInside: defineError({
+    code: 'KN5244',
+    message: 'cannot empty {path}: the agent may not delete the files in {dir}',
+    hint: 'move that directory elsewhere as root; nothing was deleted, and the repair continues by itself',
+  }),
+  filesLeftOver: defineError({
+    code: 'KN5245',
+    message: 'the old data was deleted, except for files in {paths} that the agent may not delete',
+    hint: 'review those files, and delete them as root; they do not count towards the limit on old copies',
+  }),
   directoryInUse: defineError({
     code: 'KN5221',
     message: '{path} is in use by the server in {dataDir}',

@@ -106,6 +106,18 @@ export const STORAGE_CONDITIONS = {
       })),
     ),
   },
+  unwritable_directory: {
+    title: 'unwritable directory in the data directory',
+    severity: 'warning',
+    about: 'member',
+    quiet: 'advice',
+    hint: "move it out of the data directory, or make it writable for PostgreSQL's account with chown or chmod",
+    detect: eachMember(({ name, inspection }) =>
+      (inspection?.unwritable_directories ?? []).map((path) => ({
+        summary: `PostgreSQL on ${name} cannot write to ${path}, which can turn a rewind into a full clone`,
+      })),
+    ),
+  },
   inspection_copy: {
     title: 'inspection copy on disk',
     severity: 'info',

@@ -129,6 +129,8 @@ const INSPECTION = z.object({
   set_aside: z.array(SET_ASIDE_COPY).optional(),
   /** In the data directory. Kornak 0.8 lacks it. */
   unreadable_files: z.array(z.string()).optional(),
+  /** In the data directory. Kornak 0.9 lacks it. */
+  unwritable_directories: z.array(z.string()).optional(),
   /** The members whose agent does not answer, but whose PostgreSQL is running as a primary. */
   unmanaged_primaries: z.array(UNMANAGED_PRIMARY),
 });

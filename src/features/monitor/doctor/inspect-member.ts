@@ -34,7 +34,7 @@ import { hasSetupEtcd, servicePlaces } from '../../health/facts/other-services.t
 import { startupFacts } from '../../health/facts/startup.ts';
 import { SETUP_MANIFEST } from '../../../system/setup-host.ts';
 import { accountForNamedPrograms } from '../../../system/named-programs.ts';
-import { unreadableFiles } from '../../health/facts/unreadable-files.ts';
+import { inaccessibleFiles } from '../../health/facts/inaccessible-files.ts';
 
 type Context = FeatureContext<'monitor'>;
 
@@ -52,7 +52,7 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
   const faults = programFaults(context.sources(), member, deadlineIn(context.clock, SCAN_MS));
   const fenced = fencedHosts(member);
   const setAside = setAsideCopies(member);
-  const unreadable = fromDisk('unreadable files', () => unreadableFiles(member));
+  const inaccessible = fromDisk('inaccessible files', () => inaccessibleFiles(member));
   const altered = fromDisk('altered settings', () => alteredSettings(member.dataDir));
   const places = servicePlaces(process.env, ownUnit());
   const [facts, startup, hasEtcd, copy, lacksFirewall, primaries, virtualIp, hasManifest, alerting] = await Promise.all(
@@ -96,7 +96,8 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
     inspection_copy: copy ?? null,
     checksums: checksumRecords(context),
     set_aside: await setAside,
-    unreadable_files: await unreadable,
+    unreadable_files: (await inaccessible)?.unreadable,
+    unwritable_directories: (await inaccessible)?.unwritable,
     unmanaged_primaries: primaries,
   };
 }

@@ -1,7 +1,7 @@
 import { lstat, readdir, readlink, rename, rm, symlink } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { isEmptyDirectory } from './data-directory.ts';
-import { removeTree } from '../../../system/file-tree.ts';
+import { isDenied, removeTree } from '../../../system/file-tree.ts';
 
 const ASIDE = /\.[a-z]+-[0-9]{4}-[0-9T-]+$/;
 
@@ -43,12 +43,35 @@ export async function relink(link: string, target: string): Promise<void> {
   await rename(next, link);
 }
 
-/** Deletes a directory that was set aside, with the tablespaces and WAL that were set aside with it. */
-export async function removeAside(aside: string): Promise<void> {
+/**
+ * Deletes a directory that was set aside, with the tablespaces and WAL that were set aside with it. Returns the
+ * directories that remain because the agent may not delete some of their files. Its own comes first.
+ */
+export async function removeAside(aside: string): Promise<readonly string[]> {
   const suffix = /\.[a-z]+-[0-9T-]+$/.exec(basename(aside))?.[0];
-  for (const link of await linksOf(aside)) {
-    const target = await targetOf(link);
-    if (suffix !== undefined && target.endsWith(suffix)) await removeTree(target);
+  const leftovers: string[] = [];
+  const targets = await Promise.all((await linksOf(aside)).map((link) => targetOf(link)));
+  for (const path of [...targets.filter((target) => suffix !== undefined && target.endsWith(suffix)), aside]) {
+    try {
+      await removeTree(path);
+    } catch (error) {
+      if (!isDenied(error)) throw error;
+      leftovers.unshift(await keepAsLeftover(path, path));
+    }
   }
-  await removeTree(aside);
+  return leftovers;
+}
+
+/**
+ * Renames a directory of which only undeletable files remain, so that it no longer counts as a copy of the data.
+ * `aside` is the name that it has, or would have, as such a copy. Returns the new path.
+ */
+export async function keepAsLeftover(path: string, aside: string): Promise<string> {
+  const leftover = aside.replace(/\.[a-z]+(-[0-9T-]+)$/, '.leftover$1');
+  await rename(path, leftover);
+  return leftover;
+}
+
+export function isLeftover(path: string): boolean {
+  return /\.leftover-[0-9T-]+$/.test(path);
 }

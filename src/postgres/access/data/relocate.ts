@@ -9,7 +9,7 @@ import { ensureDirectory, exists, syncAll, syncDirectory } from '../../../system
 import { realPath } from '../processes/find-postmaster.ts';
 import { JobFailure } from '../base/job-failure.ts';
 import type { PostgresOptions } from '../base/options.ts';
-import { removeTree } from '../../../system/file-tree.ts';
+import { removeEntries, removeTree, type TreeEntry, walkTree } from '../../../system/file-tree.ts';
 
 /** A copy must finish within the job's deadline, and must not fill the disk of the state directory. */
 const COPY_BYTES_MAX = 512 * 1024 ** 2;
@@ -41,6 +41,7 @@ export async function planRelocation(options: PostgresOptions, from: string, suf
     return { from, to: `${from}${suffix}`, how: 'rename' };
   const to = `${nameInStateDir(options, from)}${suffix}`;
   if (mountOf(mounts, from) === mountOf(mounts, realPath(options.stateDir))) return { from, to, how: 'move' };
+  await assertDeletable(from);
   const { bavail, bsize } = await statfs(options.stateDir);
   const limit = Math.min(COPY_BYTES_MAX, bavail * bsize * COPY_SHARE_MAX);
   return { from, to, how: (await sizeUpTo(await entriesOf(from), limit)) <= limit ? 'copy' : 'delete' };
@@ -50,6 +51,18 @@ export async function assertNoMountInside(path: string): Promise<void> {
   const inside = (await mountPoints()).find((mount) => mount.startsWith(`${path}/`));
   if (inside === undefined) return;
   throw new JobFailure(POSTGRES_ERRORS.mountInside({ path, mount: inside }));
+}
+
+/**
+ * Throws if the agent may not delete the files in some directory below `path`, such as one that root has created. A
+ * directory that cannot be renamed would otherwise be left half deleted, and fit for neither a rewind nor a clone.
+ */
+export async function assertDeletable(path: string): Promise<void> {
+  // The directories of the databases may hold millions of files, and PostgreSQL has created them.
+  const skips = ({ dirent }: TreeEntry): boolean => !dirent.isDirectory() || /^(\d+|lost\+found)$/.test(dirent.name);
+  for await (const { path: dir } of walkTree(path, { skips }))
+    if (!(await isWritable(dir)) && (await readdir(dir)).length > 0)
+      throw new JobFailure(POSTGRES_ERRORS.undeletableInside({ path, dir }));
 }
 
 /** Whether the relocation can use its destination without overwriting what an interrupted attempt put there. */
@@ -90,7 +103,7 @@ export async function beginRelocation(
 /** The step that cannot be undone: deletes what is still in the directory. */
 export async function finishRelocation({ from, how }: Relocation): Promise<void> {
   if (how === 'rename') return;
-  for (const path of await entriesOf(from)) await removeTree(path);
+  await removeEntries(from, ['lost+found']);
   await syncDirectory(from);
 }
 

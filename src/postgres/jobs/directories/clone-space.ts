@@ -6,14 +6,13 @@ import { checkSpace, type Shortage, type SpaceNeed, volumeOf } from '../../../sy
 import { withDiskWatch } from '../../../system/disk-watch.ts';
 import { realPath } from '../../access/processes/find-postmaster.ts';
 import { sizesOf, tableDirectories } from '../../access/data/data-size.ts';
-import { removeAside } from '../../access/data/linked-directories.ts';
 import type { Relocation } from '../../access/data/relocate.ts';
 import { JobFailure, reasonOf } from '../../access/base/job-failure.ts';
 import type { JobContext } from '../context/job-context.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { withConnection } from '../../access/sql/sql-connection.ts';
 import { mapped, walDirectory } from './clone-tablespaces.ts';
-import { earlierCopies } from './earlier-copies.ts';
+import { earlierCopies, removeInterruptedClones } from './earlier-copies.ts';
 
 /** Measuring takes one system call for each file. An operator's request waits for it. */
 export const MEASURE_MS = 20_000;
@@ -45,8 +44,8 @@ export async function assertCloneFits(context: JobContext, from: FollowTarget | 
   const needs = [...(await sourceSizes(context, from)), ...wal];
   if ((await shortageOf(options, needs)) !== undefined) {
     // The source has just answered, and has all that an interrupted clone had.
-    const { clones, others } = await earlierCopies(options, realPath(options.dataDir));
-    for (const path of clones) await removeAside(path);
+    await removeInterruptedClones(options, realPath(options.dataDir));
+    const { others } = await earlierCopies(options, realPath(options.dataDir));
     const shortage = await shortageOf(options, needs);
     if (shortage !== undefined)
       throw new JobFailure(POSTGRES_ERRORS.noSpaceToClone({ ...shortage, copies: others.join(', ') || 'none' }));

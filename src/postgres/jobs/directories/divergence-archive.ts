@@ -2,11 +2,13 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DivergenceRecord } from '../../../core/model/divergence-record.ts';
 import { fieldOf, recordFromJson, textField } from '../../../core/layout/fields.ts';
+import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
+import { JobFailure } from '../../access/base/job-failure.ts';
 import { realPath } from '../../access/processes/find-postmaster.ts';
-import { removeAside } from '../../access/data/linked-directories.ts';
+import { isLeftover, removeAside } from '../../access/data/linked-directories.ts';
 import { nameInStateDir } from '../../access/data/relocate.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
-import { ensureDirectory, readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
+import { ensureDirectory, exists, readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
 
 /** How many discarded records stay in the list. Older ones are deleted. */
 const DISCARDED_MAX = 50;
@@ -77,18 +79,29 @@ export async function newId(options: PostgresOptions): Promise<string> {
 
 /**
  * Deletes the saved WAL and the old data directory of a record, and releases its hold on a repair. The record stays in
- * the list. Returns undefined if there is no such record.
+ * the list. Returns undefined if there is no such record. Throws if files remain that the agent may not delete: the
+ * record then names their directory, and can be discarded again.
  */
 export async function discardRecord(options: PostgresOptions, id: string): Promise<DivergenceRecord | undefined> {
   const record = await readRecord(options, id);
   if (record === undefined) return undefined;
-  if (record.setAside !== null && isOurs(options, record.setAside)) await removeAside(record.setAside);
+  const leftovers = record.setAside === null ? [] : await removeIfOurs(options, record.setAside);
   await rm(walDirOf(options, id), { recursive: true, force: true });
+  if (leftovers[0] !== undefined) {
+    await writeRecord(options, { ...record, kept: null, setAside: leftovers[0] });
+    throw new JobFailure(POSTGRES_ERRORS.filesLeftOver({ paths: leftovers.join(', ') }));
+  }
   const discarded: DivergenceRecord = { ...record, kept: null, setAside: null, state: 'discarded' };
   await writeRecord(options, discarded);
   const old = (await readRecords(options)).filter(({ state }) => state === 'discarded');
   for (const each of old.slice(0, Math.max(0, old.length - DISCARDED_MAX))) await removeFile(pathOf(options, each.id));
   return discarded;
+}
+
+/** Returns the directories that remain. Those of a tablespace are not recognized as ours, so only an operator deletes them. */
+async function removeIfOurs(options: PostgresOptions, path: string): Promise<readonly string[]> {
+  if (isOurs(options, path)) return removeAside(path);
+  return isLeftover(path) && (await exists(path)) ? [path] : [];
 }
 
 /** Whether the agent set this directory aside: `NAME.WORK-TIME`, beside the data directory or in the state directory. */

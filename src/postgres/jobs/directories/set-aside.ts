@@ -8,13 +8,15 @@ import { isEmptyDirectory } from '../../access/data/data-directory.ts';
 import { readRecords, writeRecord } from './divergence-archive.ts';
 import { isExpendable } from './expendable.ts';
 import { fileTime } from '../../../system/file-time.ts';
+import { isDenied } from '../../../system/file-tree.ts';
 import { realPath } from '../../access/processes/find-postmaster.ts';
 import { JobFailure, reasonOf } from '../../access/base/job-failure.ts';
-import { filledLinks, relink, removeAside, targetOf } from '../../access/data/linked-directories.ts';
+import { filledLinks, keepAsLeftover, relink, targetOf } from '../../access/data/linked-directories.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { withHint } from '../../access/base/problems.ts';
 import { createDataDirectory } from '../../access/data/prepare-directory.ts';
 import {
+  assertDeletable,
   assertNoMountInside,
   beginRelocation,
   canResume,
@@ -40,7 +42,7 @@ import { assertStopped, type JobContext } from '../context/job-context.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import type { Shortage } from '../../../system/disk-space.ts';
 import { doesSourceAnswer, shortageBeside } from './clone-space.ts';
-import { assertBelowLimit, earlierCopies, namesOf } from './earlier-copies.ts';
+import { assertBelowLimit, namesOf, noteLeftovers, removeInterruptedClones } from './earlier-copies.ts';
 import { keepBacklog } from '../archiving/backlog-archiver.ts';
 
 type SetAside = Extract<Job, { kind: 'setAside' }>;
@@ -111,10 +113,28 @@ async function remove(context: JobContext, { work }: KeptData, reason: string): 
   const { options } = context;
   const dataDir = realPath(options.dataDir);
   context.progress(`deleting the contents of ${dataDir}`);
-  const { suffix, data, links } = await planFor(options, dataDir, work);
-  const how = 'delete';
-  await finish(options, { suffix, data: { ...data, how }, links: links.map((link) => ({ ...link, how })) });
-  options.note?.(`deleted the contents of ${dataDir}, ${reason}`, 'WARNING');
+  const { data, links } = await planFor(options, dataDir, work);
+  for (const { from, how } of [...links, data]) if (how === 'move') await assertDeletable(from);
+  // From here on, what remains in the data directory may be deleted, also after a crash.
+  await markUnfinished(options, 'clone');
+  const leftovers: string[] = [];
+  for (const part of [...links, data]) leftovers.push(...(await deleteContents(options, part)));
+  const extent = leftovers.length === 0 ? 'the contents' : 'part of the contents';
+  options.note?.(`deleted ${extent} of ${dataDir}, ${reason}`, 'WARNING');
+  noteLeftovers(options, leftovers);
+}
+
+/** Files that the agent may not delete must not block the clone, so their directory makes way. Returns its new path, if any. */
+async function deleteContents({ runAs }: PostgresOptions, { from, to, how }: Relocation): Promise<readonly string[]> {
+  try {
+    await finishRelocation({ from, to, how: 'delete' });
+    return [];
+  } catch (error) {
+    if (how !== 'rename' || !isDenied(error)) throw error;
+  }
+  const leftover = await keepAsLeftover(from, to);
+  await ensureDirectory(from, runAs);
+  return [leftover];
 }
 
 function noSpace({ scope, memberName }: PostgresOptions, shortage: Shortage, record?: DivergenceRecord): JobFailure {
@@ -179,7 +199,7 @@ async function moveAside(context: JobContext, what: KeptData, dataDir: string): 
   await ensureDirectory(options.stateDir, options.runAs);
   const resumed = await resumedPlan(options, dataDir);
   // The source of an interrupted clone still has everything, so only the latest one is kept.
-  if (what.work === 'clone') for (const path of (await earlierCopies(options, dataDir)).clones) await removeAside(path);
+  if (what.work === 'clone') await removeInterruptedClones(options, dataDir);
   else if (resumed === undefined) await assertBelowLimit(options, dataDir);
   const plan = resumed ?? (await planFor(options, dataDir, what.work));
   const record = await recordFor(options, what);
