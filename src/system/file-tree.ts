@@ -48,7 +48,7 @@ async function* walk(dir: string, prefix: string, options: WalkOptions): AsyncGe
 }
 
 /** Whether the process lacks the permission for a file operation. */
-export function isDenied(error: unknown): boolean {
+export function isDenied(error: unknown): error is Error & { readonly code: string } {
   return error instanceof Error && 'code' in error && (error.code === 'EACCES' || error.code === 'EPERM');
 }
 
@@ -66,7 +66,7 @@ export async function removeTree(path: string): Promise<void> {
 /** Like `removeTree`, but it keeps the directory itself, and the entries in it with the names in `kept`. */
 export async function removeEntries(dir: string, kept: readonly string[] = []): Promise<void> {
   const files: string[] = [];
-  let denied: unknown;
+  let denied: Error | undefined;
   const noteDenied = (error: unknown): void => {
     if (isDenied(error)) denied ??= error;
     else ignoreMissing(error);

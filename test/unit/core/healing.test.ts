@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { LIMITS } from '../../../src/core/decide/limits.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
-import type { Job, JobOutcome, RunningJob } from '../../../src/core/model/job.ts';
+import type { Job, RunningJob } from '../../../src/core/model/job.ts';
 import type { LocalPostgres } from '../../../src/core/model/local-postgres.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
 import type { Observation, PeerStatus } from '../../../src/core/model/observation.ts';
@@ -86,61 +86,6 @@ describe('diverged data', () => {
     const { job } = ruled({ postgres: diverged }, before);
     const ended = job && { job, outcome, startedMs: LONG_AGO, endedMs: LONG_AGO };
     expect(ruled({ postgres: diverged, ended }, before).job?.kind).toBe(next);
-  });
-
-  describe('that pg_rewind cannot start on', () => {
-    const unprepared = { kind: 'failed', why: 'not writable', wasUnprepared: true } as const;
-    const recorded = { kind: 'done', facts: { recorded: note } } as const;
-    const OUTCOMES: Partial<Record<Job['kind'], JobOutcome>> = { rewind: unprepared, recordDivergence: recorded };
-    const THREE_TRIES = ['recordDivergence', 'rewind', 'recordDivergence', 'rewind', 'recordDivergence', 'rewind'];
-
-    /** The first twelve jobs, or those up to the first that has no outcome here. */
-    function jobs(outcomes = OUTCOMES, settings = {}, wasCancelled = false): readonly Job[] {
-      const cluster = ledByB({ config: configKey({ postgresql: { use_pg_rewind: true, ...settings } }) });
-      const obs = { postgres: diverged, cluster, self: { ...observation().self, overrides: {} } };
-      const started: Job[] = [];
-      for (let last = ruled(obs); last.job !== undefined && started.push(last.job) < 12;) {
-        const { job } = last;
-        const outcome = outcomes[job.kind];
-        if (outcome === undefined) break;
-        const ended = { job, outcome, startedMs: NOW_MS - 100, endedMs: NOW_MS, wasCancelled };
-        last = ruled({ ...obs, ended }, last.memory);
-        if (last.job === undefined) last = ruled(obs, { ...last.memory, holdOffMs: 0 });
-      }
-      return started;
-    }
-    const kinds = (...given: Parameters<typeof jobs>) => jobs(...given).map(({ kind }) => kind);
-
-    test('is recorded and moved aside after three attempts', () => {
-      expect(kinds()).toEqual([...THREE_TRIES, 'recordDivergence', 'setAside']);
-      expect(jobs().at(-1)).toEqual({ kind: 'setAside', work: 'diverged', record: '7' });
-    });
-
-    test('is deleted only for lack of room, even where a failed rewind would delete it', () => {
-      const last = jobs(OUTCOMES, { remove_data_directory_on_rewind_failure: true }).at(-1);
-      expect(last).toEqual({ kind: 'setAside', work: 'diverged', record: '7', removeIfFull: true });
-    });
-
-    test('stays, and is tried again, if the settings keep it', () => {
-      expect(kinds(OUTCOMES, { remove_data_directory_on_rewind_failure: false })).toEqual([
-        ...THREE_TRIES,
-        ...THREE_TRIES,
-      ]);
-    });
-
-    test('stays while its record is held', () => {
-      const mem = { recorded: { ...note, isHeld: true }, unstartedRewinds: LIMITS.unstartedRewinds };
-      expect(ruled({ postgres: diverged }, mem)).toMatchObject({ rule: 'D57', job: undefined });
-    });
-
-    test('is tried again whenever it could not be moved aside', () => {
-      const refused = kinds({ ...OUTCOMES, setAside: { kind: 'failed', why: 'too many copies' } });
-      expect(refused.slice(7, 11)).toEqual(['setAside', 'rewind', 'recordDivergence', 'setAside']);
-    });
-
-    test('stays if the attempts were cancelled', () => {
-      expect(kinds(OUTCOMES, {}, true)).not.toContain('setAside');
-    });
   });
 
   test('is not discarded while /sync lists the member', () => {

@@ -143,17 +143,21 @@ function repair(ctx: Context): Ruling | undefined {
   if (obstacle !== undefined) return withoutRewind(ctx, obstacle.problem, `${it.why}; ${obstacle.why}`, recorded.id);
   if (givesUpUnstartedRewind(ctx))
     return replaceData(ctx, `${it.why}; pg_rewind could not be started`, recorded.id, 'moveAside');
+  return rewindWhenReady(ctx, it.why, recorded.id);
+}
+
+function rewindWhenReady(ctx: Context, because: string, id: string): Ruling {
   const source = repairSource(ctx);
   const from = source?.target;
   const tries = ctx.mem.rewindTries + 1;
   if (source?.isRewindReady !== true || from === undefined || mayLeaderCrashAgain(ctx)) {
-    const why = `${it.why}; waiting for ${awaitedBeforeRewind(ctx)}`;
+    const why = `${because}; waiting for ${awaitedBeforeRewind(ctx)}`;
     return { why, level: 'DEBUG', ...healing(ctx, 'rewind', tries, why), wakeInMs: LIMITS.primaryQuietMs };
   }
-  const given = { from, settings: settingsWith(ctx, undefined), record: recorded.id };
+  const given = { from, settings: settingsWith(ctx, undefined), record: id };
   const job = { kind: 'rewind', ...given, ...(source.isStandby ? { fromStandby: true as const } : {}) } as const;
-  const why = `${it.why}; running pg_rewind`;
-  return { why, ...healing(ctx, 'rewind', tries, it.why), steps: [startJob(ctx, job, LIMITS.rewindMs)] };
+  const why = `${because}; running pg_rewind`;
+  return { why, ...healing(ctx, 'rewind', tries, because), steps: [startJob(ctx, job, LIMITS.rewindMs)] };
 }
 
 /** The leader's PostgreSQL has just crashed. Another crash would interrupt pg_rewind, and only a clone repairs that. */
