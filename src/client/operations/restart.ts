@@ -1,7 +1,10 @@
 // Restarts PostgreSQL on single members, or reloads their configuration. Each member does the work and answers when it is done.
+import type { ApiReply } from '../../api/client.ts';
 import type { Member } from '../../core/model/cluster.ts';
-import { callMember, type MemberOutcome, statusOf } from '../call-member.ts';
+import { API_ERRORS } from '../../errors/api.ts';
+import { callMember, errorOf, type MemberOutcome, statusOf } from '../call-member.ts';
 import type { Client } from '../client.ts';
+import { probeMember } from '../members/probe.ts';
 
 export interface RestartRequest {
   /** An ISO 8601 time. If undefined, the restart is immediate. */
@@ -26,6 +29,10 @@ type ReloadOutcome = MemberOutcome<'unchanged' | 'accepted'>;
 /** The API answers when PostgreSQL is running again, which takes up to the stop time plus primary_start_timeout. */
 const RESTART_MS = 600_000;
 const RELOAD_MS = 15_000;
+const PROBE_MS = 5_000;
+/** These answers are Patroni's, and have no codes of their own. */
+const [FAILED, STILL_STARTING] = ['restart failed', 'postgres is still starting'];
+const DOWN_STATES: readonly (string | undefined)[] = ['stopped', 'crashed', 'start failed', 'restart failed'];
 const RESTART_STATUSES: Readonly<Record<number, RestartOutcome['kind']>> = {
   200: 'restarted',
   202: 'scheduled',
@@ -49,6 +56,30 @@ export async function restartMember(member: Member, request: RestartRequest, cli
   const body = { schedule, restart_pending: isPending || undefined, postgres_version: belowVersion, role, timeout };
   const reply = await callMember(member, { ...call, method: 'POST', body }, client);
   return { kind: RESTART_STATUSES[statusOf(reply) ?? 0] ?? 'failed', reply };
+}
+
+/** The request timed out during a long shutdown or recovery, or its answer was lost. */
+export function mayStillRestart(reply: ApiReply): boolean {
+  if (reply.kind !== 'answered') return reply.kind !== 'unreachable' || reply.isUnsent !== true;
+  return errorOf(reply).code === API_ERRORS.outcomeUnknown.code || says(reply, STILL_STARTING);
+}
+
+/**
+ * Whether an immediate restart that did not succeed has left a server stopped, or may have. `member` has the state from before the
+ * request: a server that was down already is no sign that a restart would harm the others.
+ */
+export async function isLeftDown(member: Member, reply: ApiReply, client: Client): Promise<boolean> {
+  const { state } = member.data;
+  if (DOWN_STATES.includes(state)) return false;
+  if (says(reply, FAILED)) return true;
+  // A server that is starting refuses the request with the same text.
+  if (says(reply, STILL_STARTING)) return state !== 'starting';
+  if (!mayStillRestart(reply)) return false;
+  return (await probeMember(member, client, { budgetMs: PROBE_MS })).status?.state !== 'running';
+}
+
+function says(reply: ApiReply, text: string): boolean {
+  return reply.kind === 'answered' && reply.body.includes(text);
 }
 
 export async function reloadMember(member: Member, client: Client): Promise<ReloadOutcome> {

@@ -8,7 +8,7 @@ import { type Hold, holdFor } from '../../core/operations/holds.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import type { Warning } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { errorOf, failureDetail, memberRefusal } from '../call-member.ts';
+import { failureDetail, memberRefusal } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
 import { isSynchronousStandby } from '../members/roles.ts';
 import { type ClusterFacts, factsOf } from '../planned-work/facts.ts';
@@ -19,13 +19,12 @@ import type { OperationRequest, RunningOperation } from '../record/operation.ts'
 import { awaitCarriedSlots } from './await-slots.ts';
 import { collecting, type PreparationOptions, prepareStop } from './preparation.ts';
 import { type RunOptions, runRecorded } from './recorded.ts';
-import { restartMember, type RestartOutcome } from './restart.ts';
+import { mayStillRestart, restartMember } from './restart.ts';
 import { awaitsReplay, type MemberState, nextStep, type Step } from './rolling-order.ts';
 import { assertRestartable, type HealthyCluster, memberStates, waitUntilHealthy } from './rolling-wait.ts';
 import { survivalWarnings } from './survival.ts';
 import { type LeaderChangePlan, planLeaderChange, prepareSwitchover, runLeaderChange } from './switchover.ts';
 import { watchUnheldClients } from './unheld-clients.ts';
-import { API_ERRORS } from '../../errors/api.ts';
 import { assertCanReconnect } from './fitness.ts';
 
 export interface RollingRequest {
@@ -256,12 +255,6 @@ async function restart(step: Step, before: HealthyCluster, part: number, run: Ru
     if (startTimeOf(name, after) !== startTimeOf(name, before)) return finished();
   }
   throw memberRefusal(CTL_ERRORS.rollingStepFailed({ action: 'restart', name, detail: failureDetail(reply) }), reply);
-}
-
-/** The request timed out during a long shutdown or recovery. The text is Patroni's, and has no code of its own. */
-function mayStillRestart(reply: RestartOutcome['reply']): boolean {
-  if (reply.kind !== 'answered') return reply.kind !== 'unreachable' || reply.isUnsent !== true;
-  return errorOf(reply).code === API_ERRORS.outcomeUnknown.code || reply.body.includes('postgres is still starting');
 }
 
 function startTimeOf(name: string, { states }: HealthyCluster): string | undefined {

@@ -205,6 +205,11 @@ export const OPERATIONS_ERRORS = {
     message: 'without {names}, all commits would wait for {spare}, which is {lag} behind',
     hint: 'run the command again when "kornakctl list" shows that {spare} has caught up, or tag {spare} with nosync so that commits never wait for it',
   }),
+  restartStopped: defineError({
+    code: 'KN2292',
+    message: 'did not restart {skipped}: PostgreSQL on {name} is not known to be running after its restart',
+    hint: 'the same cause could stop them too; run "kornakctl list" and read the log of {name}, and once it is running, run "kornakctl restart {cluster} {names}"',
+  }),
   noDivergence: defineError({
     code: 'KN2234',
     message: 'no divergence was reported',

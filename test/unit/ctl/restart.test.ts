@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { ApiReply } from '../../../src/api/client.ts';
 import { flushRestart } from '../../../src/ctl/commands/flush/flush-restart.ts';
 import { reload } from '../../../src/ctl/commands/reload/reload.ts';
@@ -146,4 +146,61 @@ test('restart leaves out a standby whose spare stays behind, and restarts the ot
     { url: 'http://127.0.0.1:38010/restart' },
   ]);
   expect(open.terminal.talkLines.join()).toContain('KN2291');
+});
+
+describe('a restart of three members, of which the first fails', () => {
+  const THREE = { ...BATMAN, 'members/postgresql2': member(35432, 'replica', STREAMS) };
+  const HUNG_UP: ApiReply = { kind: 'unreachable', why: 'socket hang up' };
+  const FAILED = answered(503, 'restart failed');
+  const status = (state: string): ApiReply => answered(200, JSON.stringify({ state, role: 'primary' }));
+  const failing = (reply: ApiReply, after: ApiReply, more: Scenario = {}): FakeSession =>
+    session({
+      clusters: { batman: THREE },
+      api: ({ method, url }) => (url.includes(':38008/') ? (method === 'GET' ? after : reply) : DONE),
+      ...more,
+    });
+  const requests = ({ calls }: FakeSession): number => calls.filter(({ method }) => method === 'POST').length;
+
+  test.each([true, false])('stops there, and names the others; strict: %s', async (isStrict) => {
+    const open = failing(FAILED, HUNG_UP, { isStrict });
+    expect(await restart(FORCED, open)).toBe(isStrict ? 1 : 0);
+    expect(said(open)).toEqual(['Failed: restart for member postgresql0, status code=503, (restart failed)']);
+    expect(open.terminal.talkLines.join('\n')).toMatch(/KN2292[^]*restart batman postgresql1 postgresql2/);
+  });
+
+  test.each<[string, ApiReply, ApiReply, number]>([
+    ['it is still starting', answered(503, 'postgres is still starting'), status('starting'), 1],
+    ['its agent has vanished', HUNG_UP, HUNG_UP, 1],
+    ['it is still restarting when the request times out', { kind: 'late', why: 'late' }, status('restarting'), 1],
+    ['the answer was lost, but it runs', HUNG_UP, status('running'), 3],
+    ['it never got the request', { kind: 'unreachable', why: 'refused', isUnsent: true }, HUNG_UP, 3],
+    ['it has refused', answered(503, 'restart conditions are not satisfied'), HUNG_UP, 3],
+  ])('%s', async (_, reply, after, count) => {
+    const open = failing(reply, after);
+    await restart(FORCED, open);
+    expect(requests(open)).toBe(count);
+  });
+
+  test.each([
+    ['start failed', FAILED, 3],
+    ['starting', answered(503, 'postgres is still starting'), 3],
+    ['starting', FAILED, 1],
+  ])('its state was "%s" before, and it answers %j', async (state, reply, count) => {
+    const first = JSON.stringify({ ...JSON.parse(THREE['members/postgresql0'] ?? ''), state });
+    const open = failing(reply, HUNG_UP, { clusters: { batman: { ...THREE, 'members/postgresql0': first } } });
+    await restart(FORCED, open);
+    expect(requests(open)).toBe(count);
+  });
+
+  test('a request to schedule a restart stops no server, so the others get theirs', async () => {
+    const open = failing(HUNG_UP, HUNG_UP);
+    await restart({ ...FORCED, scheduled: '2030-02-01T00:00+00:00' }, open);
+    expect(requests(open)).toBe(3);
+  });
+
+  test('nothing is reported as skipped after the last member', async () => {
+    const open = failing(FAILED, HUNG_UP);
+    await restart({ ...FORCED, members: ['postgresql0'] }, open);
+    expect(open.terminal.talkLines.join()).not.toContain('KN2292');
+  });
 });

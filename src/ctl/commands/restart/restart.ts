@@ -2,6 +2,7 @@
 import { awaitSpare } from '../../../client/operations/await-spare.ts';
 import { prepareStop } from '../../../client/operations/preparation.ts';
 import {
+  isLeftDown,
   planRestart,
   restartMember,
   type RestartOutcome,
@@ -17,6 +18,7 @@ import { durationForApi, scheduledTime } from '../../time-options.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
+import { formatProblem } from '../../../errors/problem.ts';
 import { codeLines } from '../../output/code-lines.ts';
 import { printFailure } from '../../output/print-failure.ts';
 
@@ -55,20 +57,45 @@ async function restartAll(
   session: Session,
 ): Promise<number> {
   let hasFailed = false;
+  const prepared = options.prepares === true && plan.schedule === undefined ? view.leader?.name : undefined;
   for (const [index, member] of plan.members.entries()) {
-    if (options.prepares === true && plan.schedule === undefined && member.name === view.leader?.name) {
-      // The replicas that this command has just restarted may not stream yet, which is no reason to stop it.
-      const restarted = plan.members.slice(0, index).map(({ name }) => name);
-      const members = view.members.filter(({ name }) => !restarted.includes(name));
-      await prepareStop(
-        { cluster: options.cluster, view: { ...view, members } },
-        session,
-        preparationIn(session.terminal),
-      );
+    if (member.name === prepared) await prepareLeader(options.cluster, view, plan.members.slice(0, index), session);
+    const outcome = await restartOne(member, plan, view, session);
+    if (outcome !== undefined && isDone(outcome)) continue;
+    hasFailed = true;
+    const skipped = plan.members.slice(index + 1);
+    if (skipped.length > 0 && (await endsCommand(member, outcome, plan, session))) {
+      session.terminal.talk(skippedText(options.cluster, member, skipped));
+      break;
     }
-    hasFailed = !(await restartOne(member, plan, view, session)) || hasFailed;
   }
   return hasFailed ? refusedExit(session) : 0;
+}
+
+/** The replicas that this command has just restarted may not stream yet, which is no reason to stop it. */
+async function prepareLeader(
+  cluster: string,
+  view: ClusterView,
+  restarted: readonly Member[],
+  session: Session,
+): Promise<void> {
+  const members = view.members.filter(({ name }) => !restarted.some((each) => each.name === name));
+  await prepareStop({ cluster, view: { ...view, members } }, session, preparationIn(session.terminal));
+}
+
+/** Whatever keeps this server from starting, such as a setting, probably applies to the others too. */
+async function endsCommand(
+  member: Member,
+  outcome: RestartOutcome | undefined,
+  { schedule }: RestartPlan,
+  session: Session,
+): Promise<boolean> {
+  return outcome !== undefined && schedule === undefined && isLeftDown(member, outcome.reply, session);
+}
+
+function skippedText(cluster: string, failed: Member, skipped: readonly Member[]): string {
+  const names = skipped.map(({ name }) => name).join(' ');
+  return formatProblem(CTL_ERRORS.restartStopped({ cluster, name: failed.name, skipped: memberNames(skipped), names }));
 }
 
 function planText({ members, schedule, isPending }: RestartPlan, { version, isAny }: RestartOptions): string {
@@ -110,15 +137,23 @@ async function hasSpare(member: Member, view: ClusterView, session: Session): Pr
   }
 }
 
-/** Returns false if the request failed. */
-async function restartOne(member: Member, plan: RestartPlan, view: ClusterView, session: Session): Promise<boolean> {
-  if (plan.schedule === undefined && !(await hasSpare(member, view, session))) return false;
+/** Returns undefined if no request was sent. */
+async function restartOne(
+  member: Member,
+  plan: RestartPlan,
+  view: ClusterView,
+  session: Session,
+): Promise<RestartOutcome | undefined> {
+  if (plan.schedule === undefined && !(await hasSpare(member, view, session))) return undefined;
   session.terminal.progress(`restarting ${member.name}`);
   const outcome = await restartMember(member, plan, session);
-  const isDone = outcome.kind === 'restarted' || outcome.kind === 'scheduled';
-  if (isDone) session.terminal.out(outcomeText(member, outcome));
+  if (isDone(outcome)) session.terminal.out(outcomeText(member, outcome));
   else printFailure(outcomeText(member, outcome), outcome.reply, session.terminal);
-  return isDone;
+  return outcome;
+}
+
+function isDone({ kind }: RestartOutcome): boolean {
+  return kind === 'restarted' || kind === 'scheduled';
 }
 
 function outcomeText({ name }: Member, { kind, reply }: RestartOutcome): string {
