@@ -8,13 +8,14 @@ import { postgresqlOf } from '../../config/sources/with-shared.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 import { textField } from '../../core/layout/fields.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
+import type { JsonRecord } from '../../core/model/json-record.ts';
 import { changedPaths } from '../../core/settings/changed-paths.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { withoutSecrets, withSecretsOf } from '../../core/settings/hidden-secrets.ts';
 import { newRefusals, operationRefusals } from '../../core/settings/new-refusals.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { settingProblemToText } from '../../core/settings/setting-problem.ts';
-import { firstToTry } from '../../core/settings/settings-trial.ts';
+import { firstToTry, type Means } from '../../core/settings/settings-trial.ts';
 import { tooManyStandbys } from '../../core/settings/too-many-standbys.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import type { Problem, Warning } from '../../errors/problem.ts';
@@ -47,6 +48,13 @@ export interface ConfigPlan extends Change {
   readonly warnings: readonly Warning[];
   /** Why the document must not be written. */
   readonly refusal: Problem | undefined;
+}
+
+/** One member's answer to a trial. */
+interface Trial {
+  readonly name: string;
+  readonly checks: readonly JsonRecord[];
+  readonly whySkipped: string | undefined;
 }
 
 export interface Validation {
@@ -112,22 +120,78 @@ async function tryServerSettings(
 ): Promise<Validation> {
   const [before, after] = [view.config.raw ?? {}, config].map((each) => serverLayer(postgresqlOf(each)));
   if (isDeepStrictEqual(before, after)) return { report: [] };
-  const member =
-    firstToTry(view) ??
-    view.members.find(({ data }) => data.state === 'running' && data.kornak?.settings !== undefined);
+  const member = firstToTry(view) ?? view.members.find(canTry);
   if (member === undefined) return { report: ['Validation skipped: no running Kornak member is available'] };
   observer?.progress(`validating the change on ${member.name}`);
-  const body = { postgresql: after };
-  const reply = await callMember(member, { method: 'POST', path: '/kornak/trial', body, budgetMs: TRIAL_MS }, client);
+  const first = await trialOn(member, after, client);
+  const others = mayDiffer(first, after) ? await hugePagesOfOthers(member, view, after, client) : [];
   observer?.progress(undefined);
-  const title = `Validating the change on ${member.name}:`;
+  const trials = [first, ...others];
+  const failed = trials.filter(hasFailed).map(({ name }) => name);
+  return {
+    report: trials.flatMap(trialReport),
+    refusal: failed.length === 0 ? undefined : CTL_ERRORS.trialFailed({ name: failed.join(', ') }),
+  };
+}
+
+async function trialOn(member: Member, postgresql: unknown, client: Client): Promise<Trial> {
+  const call = { method: 'POST', path: '/kornak/trial', body: { postgresql }, budgetMs: TRIAL_MS } as const;
+  const reply = await callMember(member, call, client);
   const checks = listedAnswer(reply);
-  if (checks === undefined) return { report: [title, `Validation skipped: ${failureDetail(reply)}`] };
+  return {
+    name: member.name,
+    checks: checks ?? [],
+    whySkipped: checks === undefined ? failureDetail(reply) : undefined,
+  };
+}
+
+/**
+ * Each host reserves its own huge pages, so one member's result says nothing about the others. A member that has rejected the
+ * current settings is left out, because it would reject an unrelated change too.
+ */
+async function hugePagesOfOthers(
+  first: Member,
+  { members }: ClusterView,
+  postgresql: unknown,
+  client: Client,
+): Promise<readonly Trial[]> {
+  const others = members.filter(
+    (member) => member !== first && canTry(member) && member.data.kornak?.settings?.refused === undefined,
+  );
+  const trials = await Promise.all(others.map((member) => trialOn(member, postgresql, client)));
+  return trials
+    .map((trial) => ({ ...trial, checks: trial.checks.filter(isAboutHugePages) }))
+    .filter(({ checks, whySkipped }) => checks.length > 0 || whySkipped !== undefined);
+}
+
+function canTry({ data }: Member): boolean {
+  return data.state === 'running' && data.kornak?.settings !== undefined;
+}
+
+function isAboutHugePages({ means }: JsonRecord): boolean {
+  return means === ('huge pages' satisfies Means);
+}
+
+/** Whether another member could lack huge pages. The first member's own file may turn them off, so its report is not enough. */
+function mayDiffer(first: Trial, postgresql: unknown): boolean {
+  if (hasFailed(first)) return false;
+  return (
+    first.checks.some(isAboutHugePages) || /"huge_pages":(true|1|"(on|true|yes|1)")/i.test(JSON.stringify(postgresql))
+  );
+}
+
+function hasFailed({ checks }: Trial): boolean {
+  return checks.some(({ outcome }) => outcome === 'refused' || outcome === 'corrected');
+}
+
+function trialReport({ name, checks, whySkipped }: Trial): readonly string[] {
   const lines = checks.map(({ means, outcome, text }) =>
     `  ${String(means).padEnd(14)} ${String(outcome).padEnd(10)} ${String(text)}`.trimEnd(),
   );
-  const hasFailed = checks.some(({ outcome }) => outcome === 'refused' || outcome === 'corrected');
-  return { report: [title, ...lines], refusal: hasFailed ? CTL_ERRORS.trialFailed({ name: member.name }) : undefined };
+  return [
+    `Validating the change on ${name}:`,
+    ...(whySkipped === undefined ? lines : [`Validation skipped: ${whySkipped}`]),
+  ];
 }
 
 /** One warning for each member and changed setting that the member's local configuration overrides. Patroni members cannot report this. */

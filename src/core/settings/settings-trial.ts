@@ -2,7 +2,15 @@
 import type { ClusterView, Member } from '../model/cluster.ts';
 
 /** The check that produced a result. */
-export type Means = 'rules' | 'catalogue' | 'postgres -C' | 'files' | 'addresses' | 'memory' | 'scratch start';
+export type Means =
+  | 'rules'
+  | 'catalogue'
+  | 'postgres -C'
+  | 'files'
+  | 'addresses'
+  | 'memory'
+  | 'scratch start'
+  | 'huge pages';
 
 export interface TrialLine {
   readonly means: Means;

@@ -63,6 +63,17 @@ test.each([
   expect([code, (await primary.api('/config')).text]).toEqual([1, before]);
 });
 
+test('edit-config does not turn huge pages on if none are reserved', async ({ skip }) => {
+  const counts = await Promise.all(['', '_overcommit'].map((it) => readFile(`/proc/sys/vm/nr${it}_hugepages`, 'utf8')));
+  skip(
+    counts.some((count) => Number(count) > 0),
+    'this machine has huge pages',
+  );
+  const { code, stderr } = await cluster.ctl('edit-config', '--force', '-p', 'huge_pages=on');
+  expect(stderr).toMatch(/huge pages +refused +huge_pages=on needs \d+ huge pages of .*, and this host has 0/);
+  expect([code, (await primary.api('/config')).text.includes('huge_pages')]).toEqual([1, false]);
+});
+
 test('--dry-run shows the diff and all three means, and writes nothing', async () => {
   const { code, stdout, stderr } = await cluster.ctl('edit-config', '--dry-run', '-p', 'shared_buffers=24MB');
   expect(stdout).toMatch(/\+ +shared_buffers: 24MB[^]*nothing was written/);

@@ -15,6 +15,8 @@ export interface TrialPlace {
   readonly options: PostgresOptions;
   readonly binaries: Binaries;
   readonly deadline: Deadline;
+  /** The directory that has `proc` and `sys`. Only tests set it. */
+  readonly kernelRoot?: string;
 }
 
 const ANSWER_MS = 10_000;

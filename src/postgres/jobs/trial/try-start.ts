@@ -9,6 +9,7 @@ import { directoriesOf, parametersOf } from '../../access/conf/configuration-fil
 import { configDirOf, confNamesOf, type PostgresOptions } from '../../access/base/options.ts';
 import { confLine } from '../../access/conf/postgresql-conf.ts';
 import type { Catalogue } from './catalogue.ts';
+import { checkHugePages, type ScratchSettings } from './huge-pages.ts';
 import { lockedOut } from './locked-out.ts';
 import { memoryBytes } from '../../access/processes/memory.ts';
 import { slotConflict, tlsFiles, unbindable, unreadable, unwritable } from './needs.ts';
@@ -27,6 +28,12 @@ export interface Candidate {
   readonly options: PostgresOptions;
   readonly sharedParameters: SettingMap;
   readonly role: RoleSettings;
+}
+
+interface Trial {
+  /** The cheap ones first. */
+  readonly checks: readonly Check[];
+  readonly scratch: ScratchSettings;
 }
 
 type Check = () => TrialLine | Promise<TrialLine>;
@@ -57,23 +64,21 @@ export async function tryStart(
       { means: 'scratch start', outcome: 'skipped', text: 'the changed settings cannot prevent a start' },
     ];
   const lines: TrialLine[] = [];
-  for (const [index, check] of (await checksOf(place, catalogue, wanted)).entries()) {
+  const { checks, scratch } = await trialOf(place, catalogue, wanted);
+  const formerTrial = (): Promise<Trial> => trialOf(place, catalogue, former);
+  for (const [index, check] of checks.entries()) {
     const line = await check();
-    const before = line.outcome === 'refused' ? await (await checksOf(place, catalogue, former))[index]?.() : undefined;
+    const before = line.outcome === 'refused' ? await (await formerTrial()).checks[index]?.() : undefined;
     if (before?.text === line.text)
       lines.push({ ...line, outcome: 'skipped', text: `the current settings fail in the same way: ${line.text}` });
     else if (line.outcome === 'refused') return [...lines, line];
     else lines.push(line);
   }
-  return lines;
+  const hugePages = await checkHugePages(place, scratch, async () => (await formerTrial()).scratch);
+  return hugePages === undefined ? lines : [...lines, hugePages];
 }
 
-/** The cheap ones first. */
-async function checksOf(
-  place: TrialPlace,
-  catalogue: Catalogue | undefined,
-  candidate: Candidate,
-): Promise<readonly Check[]> {
+async function trialOf(place: TrialPlace, catalogue: Catalogue | undefined, candidate: Candidate): Promise<Trial> {
   const { options } = candidate;
   const parameters = parametersFor(place, candidate);
   const confPath = await putConf(place, candidate);
@@ -83,7 +88,8 @@ async function checksOf(
   const buffersBytes = Number((await valueIn(place, confPath, 'shared_buffers')) ?? 0) * BLOCK_BYTES;
   const named = Object.entries({ ...files, ...(await putAccessFiles(place, candidate)) });
   const args = [...named.map(([name, path]) => `--${name}=${path}`), ...isolatingArguments(place)];
-  return [
+  const scratch = { confPath, args, buffersBytes };
+  const checks: readonly Check[] = [
     () =>
       verdict(
         'rules',
@@ -97,15 +103,14 @@ async function checksOf(
       ),
     async () => verdict('addresses', await unbindable(place, options)),
     () => verdict('memory', aboveMemory('shared_buffers', buffersBytes)),
-    async () => ({ means: 'scratch start', ...(await scratchStart(place, confPath, args, buffersBytes)) }),
+    async () => ({ means: 'scratch start', ...(await scratchStart(place, scratch)) }),
   ];
+  return { checks, scratch };
 }
 
 async function scratchStart(
   place: TrialPlace,
-  confPath: string,
-  args: readonly string[],
-  buffersBytes: number,
+  { confPath, args, buffersBytes }: ScratchSettings,
 ): Promise<ScratchOutcome> {
   const obstacle = await makeScratch(place);
   if (obstacle !== undefined) return { outcome: 'skipped', text: obstacle };
