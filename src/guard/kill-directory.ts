@@ -1,4 +1,4 @@
-import { isServerIn, readProcess, readProcesses } from './process-table.ts';
+import { isServerIn, mayBeServer, readProcess, readProcesses } from './process-table.ts';
 import type { ProcessEntry } from './process-table.ts';
 import type { WatchedPostmaster } from './protocol.ts';
 
@@ -14,17 +14,20 @@ export interface KillTarget {
  */
 export function killRound(target: KillTarget): number {
   const { postmaster } = target;
-  if (postmaster !== undefined) stopIfRight(postmaster, target.dataDir);
+  if (postmaster !== undefined) stopIfRight(postmaster);
   const found = findKillTarget(target);
   for (const entry of found) signal(entry.pid, 'SIGKILL');
   return found.length;
 }
 
-/** The processes to kill. Backends have their own process groups, so only the working directory identifies them all. */
+/**
+ * The processes to kill. Backends have their own process groups, so only the working directory identifies them all. A known
+ * postmaster counts wherever it works, because its directory may have been moved.
+ */
 export function findKillTarget({ dataDir, postmaster }: KillTarget): readonly ProcessEntry[] {
   const living = readProcesses().filter((entry) => !entry.dead && entry.pid !== process.pid);
   const working = living.filter((entry) => isServerIn(entry, dataDir));
-  const roots = postmaster === undefined ? working : working.filter((entry) => isSame(entry, postmaster));
+  const roots = postmaster === undefined ? working : living.filter((entry) => isSame(entry, postmaster));
   return [...new Set([...working, ...withDescendants(roots, living)])];
 }
 
@@ -38,10 +41,10 @@ function withDescendants(roots: readonly ProcessEntry[], living: readonly Proces
 }
 
 /** Never stops a process that has reused the pid. If the pid was reused between the check and the signal, resumes it. */
-function stopIfRight(postmaster: WatchedPostmaster, dataDir: string): void {
+function stopIfRight(postmaster: WatchedPostmaster): void {
   const isRight = (): boolean => {
     const entry = readProcess(postmaster.pid);
-    return entry !== undefined && !entry.dead && isSame(entry, postmaster) && isServerIn(entry, dataDir);
+    return entry !== undefined && !entry.dead && isSame(entry, postmaster);
   };
   if (!isRight()) return;
   signal(postmaster.pid, 'SIGSTOP');
@@ -49,7 +52,7 @@ function stopIfRight(postmaster: WatchedPostmaster, dataDir: string): void {
 }
 
 function isSame(entry: ProcessEntry, postmaster: WatchedPostmaster): boolean {
-  return entry.pid === postmaster.pid && entry.startTicks === postmaster.startTicks;
+  return entry.pid === postmaster.pid && entry.startTicks === postmaster.startTicks && mayBeServer(entry);
 }
 
 function signal(pid: number, name: NodeJS.Signals): void {

@@ -40,13 +40,18 @@ export function readProcesses(): readonly ProcessEntry[] {
   return pids.map((pid) => readProcess(Number(pid))).filter((entry) => entry !== undefined);
 }
 
+/** True also for a process whose program cannot be read. */
+export function mayBeServer({ pid }: ProcessEntry): boolean {
+  const program = readProc(() => readlinkSync(`/proc/${pid}/exe`));
+  return program === undefined || /postgres[^/]*$/.test(program);
+}
+
 /**
  * Whether this is a PostgreSQL process in that directory, and not, for example, a user's shell. In another mount namespace paths
  * cannot be compared, so the inodes are.
  */
 export function isServerIn(entry: ProcessEntry, dir: string): boolean {
-  const program = readProc(() => readlinkSync(`/proc/${entry.pid}/exe`));
-  if (program !== undefined && !/postgres[^/]*$/.test(program)) return false;
+  if (!mayBeServer(entry)) return false;
   const mounts = readProc(() => readlinkSync(`/proc/${entry.pid}/ns/mnt`));
   if (mounts !== undefined && mounts !== ownMounts()) return isSameDirectory(`/proc/${entry.pid}/cwd`, dir);
   // Undefined for a zombie, or without permission.

@@ -1,4 +1,5 @@
 // The steps of a kill, in their order, on real processes.
+import { renameSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { DeadlineWatch } from '../../../src/guard/deadline-watch.ts';
 import { killRound } from '../../../src/guard/kill-directory.ts';
@@ -19,6 +20,15 @@ test('the postmaster is stopped before any process is killed, so it cannot fork 
   killRound({ dataDir: rig.dataDir, postmaster });
   expect(sent.mock.calls[0]).toEqual([postmaster.pid, 'SIGSTOP']);
   await until(() => rig.working() === 0 || undefined);
+});
+
+test('a server whose directory was moved away is killed too', async () => {
+  const postmaster = await rig.startTree();
+  renameSync(rig.dataDir, `${rig.dataDir}.old`);
+  killRound({ dataDir: rig.dataDir, postmaster });
+  renameSync(`${rig.dataDir}.old`, rig.dataDir);
+  await until(() => rig.working() === 0 || undefined);
+  expect(isAlive(postmaster.pid)).toBe(false);
 });
 
 test('a process that reused the pid gets no signal, not even SIGSTOP', () => {
