@@ -146,6 +146,16 @@ export const REPLICATION_ERRORS = {
     message: 'PostgreSQL must not run on this member: {detail}',
     hint: 'mount the volume, and the agent continues by itself; if it is lost or was removed on purpose, see "kornakctl alerts runbook volume_missing"',
   }),
+  filesLost: defineError({
+    code: 'KN8240',
+    message: 'the data directory was changed under the running PostgreSQL: {detail}',
+    hint: 'this member is cloned again once another one leads; if none can, run "kornakctl recover --plan"; to go back to a backup, use "kornakctl restore"',
+  }),
+  standbysLockedOut: defineError({
+    code: 'KN8241',
+    message: "the primary's pg_hba.conf refuses the replication logins of {standbys}; {member} can take over",
+    hint: 'repair pg_hba.conf on this host; the member rejoins as a replica',
+  }),
   sharedMemoryLost: defineError({
     code: 'KN8231',
     message: 'restarting PostgreSQL because {detail}',

@@ -21,6 +21,7 @@ export interface OwnGrantRequest {
   readonly term: number;
   /** Increases with each request in a term. */
   readonly number: number;
+  readonly isUnfit?: true;
 }
 
 /** Cancels the grants requested in a term, up to a request number. */

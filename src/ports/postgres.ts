@@ -21,8 +21,8 @@ export interface JobControl {
 
 /** Tries this member's logins on other members. Refusals that repeat appear in later observations. */
 interface LoginChecks {
-  /** Starts the periodic try if it is due. */
-  consider(targets: () => readonly LoginTarget[]): void;
+  /** Starts the periodic try if it is due. It is due soon after this standby has lost its stream from `unreached`. */
+  consider(targets: () => readonly LoginTarget[], unreached?: string): void;
   /** Returns the logins that are refused now, within a few seconds. Never rejects. */
   tryNow(targets: readonly LoginTarget[]): Promise<readonly RefusedLogin[]>;
 }

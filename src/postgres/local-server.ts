@@ -3,7 +3,6 @@ import type { DivergenceRecord } from '../core/model/divergence-record.ts';
 import { type LocalHealth, NO_SERVER_HEALTH } from '../core/model/health.ts';
 import type { Job, JobOutcome, ServerSettings } from '../core/model/job.ts';
 import type { LogicalSlotWork } from '../core/model/logical-slot.ts';
-import type { ServerTrouble } from '../core/model/healing.ts';
 import type { RemoteServer, RemoteState } from '../core/model/inspection.ts';
 import type { LocalPostgres, PostmasterId, SqlStatus, Upstream } from '../core/model/local-postgres.ts';
 import type { Lsn } from '../core/model/lsn.ts';
@@ -15,7 +14,7 @@ import { Installation } from './access/programs/installation.ts';
 import { failureText, outcomeOf, preparing, withHint } from './access/base/problems.ts';
 import { CatchUpWatch } from './observe/status/catch-up-watch.ts';
 import { ConfigurationFiles } from './access/conf/configuration-files.ts';
-import { DataDirectoryReader } from './access/data/data-directory.ts';
+import { CONTROL_FRESH_MS, DataDirectoryReader } from './access/data/data-directory.ts';
 import { atMost, type Deadline, deadlineIn, isOver } from '../system/deadline.ts';
 import { Disks, type DisksState } from './observe/storage/disks.ts';
 import type { DirectoryFacts } from './disk/protocol.ts';
@@ -33,8 +32,7 @@ import type { PostgresOptions } from './access/base/options.ts';
 import { Postmaster } from './access/programs/postmaster.ts';
 import { ReceiverWatch, withStream } from './access/processes/receiver-process.ts';
 import { RefusedReceiver } from './observe/health/refused-receiver.ts';
-import { TroubleReader } from './observe/health/server-trouble.ts';
-import { StallWatch } from './observe/health/stall-watch.ts';
+import { TroubleWatch } from './observe/health/trouble-watch.ts';
 import { isReady, isStarting } from './access/processes/server-phase.ts';
 import { OneAtATime } from '../system/one-at-a-time.ts';
 import { isDeadOrDying, isSameProcess } from '../system/process-table.ts';
@@ -52,12 +50,11 @@ import { ChecksumWatch } from './observe/health/checksum-watch.ts';
 import { ServerProbe } from './observe/health/server-probe.ts';
 import { jobHas } from '../core/model/job-kinds.ts';
 import { AheadWatch } from './observe/health/ahead-watch.ts';
+import { LostFilesWatch } from './observe/storage/lost-files-watch.ts';
 import { isCrashedPrimary } from '../core/recovery/divergence.ts';
 import { FitnessChecks } from './fitness-checks.ts';
 import { BacklogArchiver } from './jobs/archiving/backlog-archiver.ts';
 
-/** While the server is running, pg_control is reread only this often. */
-const CONTROL_FRESH_MS = 5_000;
 const LOOK_MS = 1_000;
 const UNRESPONSIVE = POSTGRES_ERRORS.fileSystemUnresponsive();
 
@@ -92,9 +89,9 @@ export class LocalServer implements Postgres {
   #loginRefused: string | undefined;
   #refusesConnections = false;
   #hasKilledLeftovers = false;
-  readonly #trouble: TroubleReader;
-  readonly #stalls: StallWatch;
+  readonly #trouble: TroubleWatch;
   readonly #ahead: AheadWatch;
+  readonly #lostFiles: LostFilesWatch;
   #jobKind: Job['kind'] | undefined;
   readonly #refused: RefusedReceiver;
   readonly #work: WorkWatch;
@@ -117,9 +114,9 @@ export class LocalServer implements Postgres {
     this.#archive = new ArchiveShortcut(options, () => this.#reader.archiveSettings);
     this.#directory = new DataDirectoryReader(options);
     this.#installation = new Installation(options);
-    this.#trouble = new TroubleReader(options, () => this.#installation.known);
-    this.#stalls = new StallWatch(options);
+    this.#trouble = new TroubleWatch(options, () => this.#installation.known);
     this.#ahead = new AheadWatch(options, this.#installation, (what) => this.#notify(what));
+    this.#lostFiles = new LostFilesWatch(options, (what) => this.#notify(what));
     this.#refused = new RefusedReceiver(options.clock);
     this.#work = new WorkWatch(options.clock);
     this.#logicalSlots = new LogicalSlotTender(options, () => this.#notify('logical slots were updated'));
@@ -130,6 +127,7 @@ export class LocalServer implements Postgres {
     const postmasterNow = (): PostmasterId | undefined => this.#postmaster.find();
     const standing = (postmaster: PostmasterId): Sql => this.#reader.sql(postmaster);
     this.#probe = isWatched ? new ServerProbe(options.clock, localPlace(options), postmasterNow, standing) : undefined;
+    this.#probe?.follow(this.#lostFiles.checkDatabases);
     this.#brief = new BriefWork(options, (postmaster = postmasterNow()) => postmaster && standing(postmaster));
     const state = (): DisksState => this.#disksState(postmasterNow());
     this.#disks = new Disks(options, state, (what) => this.#notify(what));
@@ -152,13 +150,20 @@ export class LocalServer implements Postgres {
     // The pid file that was just read may reveal a new postmaster. The status of one that has exited no longer applies.
     const postmaster = this.#postmaster.find();
     const status = isSameProcess(before, postmaster) ? first : await this.#sql(postmaster, deadline);
-    const sql = this.#refused.filter(status, this.#stalls.orLogged(await this.#trouble.lookAgain(deadline)));
+    const sql = this.#refused.filter(status, await this.#trouble.lookAgain(deadline));
     if (postmaster !== undefined && sql.kind === 'seen') this.#catchUp.consider(postmaster, sql.value);
     const starting = postmaster !== undefined && sql.kind === 'unknown' && isStarting(this.#pidFile);
     this.#disks.note(this.#disksState(postmaster), sql);
     this.#backlog.consider(known(sql), this.#installation.known);
     const brokenSlots = this.#logicalSlots.broken(postmaster);
-    const trouble = this.#ahead.consider({ data, sql }, await this.#troubleIn({ data, postmaster, sql }, deadline));
+    const found = await this.#trouble.consider(
+      { data, postmaster, sql },
+      this.#reader.waitsForWal,
+      this.#logs,
+      deadline,
+    );
+    const trouble = this.#ahead.consider({ data, sql }, found);
+    this.#lostFiles.consider({ data, postmaster, sql });
     const hasCrashed = postmaster === undefined && isCrashedPrimary(data);
     // The pid file may have been read before the postmaster exited.
     if (hasCrashed && before !== undefined) await this.#look(deadline).catch(() => undefined);
@@ -171,6 +176,7 @@ export class LocalServer implements Postgres {
       sql,
       exitedAfterCrash: hasCrashed && this.#postmaster.exitedByItself(),
       isAheadOfPrimary: this.#ahead.isAhead,
+      lostFiles: this.#lostFiles.found,
       lastError: this.#lastError,
       loginRefused: this.#loginRefused,
       trouble,
@@ -202,6 +208,7 @@ export class LocalServer implements Postgres {
     if (this.#postmaster.find() === undefined) await this.#look(atMost(deadline, LOOK_MS)).catch(() => undefined);
     control.onCancel(() => abort.abort());
     this.#jobKind = job.kind;
+    this.#lostFiles.beginJob(job);
     const outcome = await outcomeOf(async () => {
       const binaries = await preparing(() =>
         this.#installation.forJob(job, this.#postmaster.find() !== undefined, deadline),
@@ -227,7 +234,9 @@ export class LocalServer implements Postgres {
       return { kind: 'done', facts };
     });
     this.#jobKind = undefined;
-    if (outcome.kind === 'done' && jobHas(job, 'replacesData')) await this.#trouble.forget(deadlineIn(clock, LOOK_MS));
+    this.#lostFiles.endJob(job, outcome);
+    if (outcome.kind === 'done' && jobHas(job, 'replacesData'))
+      await this.#trouble.forgetLog(deadlineIn(clock, LOOK_MS));
     // A failed start of the old data says nothing about the new data.
     if (outcome.kind === 'done' && job.kind === 'clone') this.#lastError = undefined;
     if (jobHas(job, 'startsServer')) this.#lastError = outcome.kind === 'failed' ? failureText(outcome) : undefined;
@@ -290,7 +299,7 @@ export class LocalServer implements Postgres {
     // Cancels the running job, which might be about to start the server.
     this.#running?.abort();
     return this.#brief.run(budgetMs, (deadline) =>
-      fenceServer(this.#options, this.#postmaster.find(), this.#writes, deadline),
+      fenceServer(this.#options, this.#postmaster.find(), this.#lostFiles.found ? undefined : this.#writes, deadline),
     );
   }
 
@@ -337,34 +346,10 @@ export class LocalServer implements Postgres {
   /** Releases the adapter's resources. The server keeps running. */
   close(): void {
     this.#listeners.length = 0;
-    this.#postmaster.close();
-    this.#receivers.close();
-    this.#catchUp.close();
-    this.#work.close();
-    this.#backlog.close();
-    this.#logicalSlots.close();
-    this.#reader.close();
-    this.#probe?.close();
-    this.#disks.close();
-    this.#fitness.volumes.close();
+    const watches = [this.#postmaster, this.#receivers, this.#catchUp, this.#work, this.#backlog, this.#lostFiles];
+    for (const part of [...watches, this.#logicalSlots, this.#reader, this.#probe, this.#disks, this.#fitness.volumes])
+      part?.close();
     this.collations.noteRole(false);
-  }
-
-  /** Earlier log messages do not count against a primary or a streaming standby. */
-  async #troubleIn(
-    observed: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>,
-    deadline: Deadline,
-  ): Promise<ServerTrouble | undefined> {
-    const { sql } = observed;
-    const isHealthy =
-      sql.kind === 'seen' && (sql.value.kind === 'primary' || sql.value.receiver?.status === 'streaming');
-    if (!isHealthy) {
-      this.#stalls.consider(observed, this.#reader.waitsForWal);
-      return this.#stalls.orLogged(await this.#trouble.lookAt(observed.postmaster?.pid, deadline));
-    }
-    this.#stalls.forget();
-    await this.#trouble.forget(deadline, this.#logs);
-    return undefined;
   }
 
   /** Runs once, before the first observation, to kill programs that a previous agent left running. */
@@ -388,12 +373,13 @@ export class LocalServer implements Postgres {
   }
 
   async #look(deadline: Deadline): Promise<DirectoryFacts | undefined> {
-    const looked = await this.#looks.run(() => this.#disks.look(), deadline);
+    const looked = await this.#looks.run(() => this.#lostFiles.load().then(() => this.#disks.look()), deadline);
     this.#logs = looked?.value ?? { hasLogList: this.#logs.hasLogList };
     if (looked?.value === undefined) return undefined;
     this.#pidFile = looked.value.pidFile;
     this.#postmaster.notePidFile(this.#pidFile);
     this.#options.served?.note(this.#pidFile, this.#postmaster.find());
+    this.#lostFiles.noteLook(looked.value, this.#postmaster.find());
     return looked.value;
   }
 

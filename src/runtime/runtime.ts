@@ -24,7 +24,7 @@ import { observe } from './observe.ts';
 import { type ReviewConfig, ErrorReporter } from './cluster/error-reporter.ts';
 import { type Parts, type RuntimePorts, wire } from './wiring.ts';
 import { decisionLines, type LastLogged } from './decision-log.ts';
-import { loginTargets } from '../core/decide/replica/login-targets.ts';
+import { loginTargets, unreachedLeader } from '../core/decide/replica/login-targets.ts';
 import { collationContext } from '../core/decide/server/collation-context.ts';
 
 const EXIT_BROKEN = 70;
@@ -272,7 +272,7 @@ class Agent implements Runtime {
     if (cluster.kind !== 'seen') return;
     this.parts.postgres.collations?.noteCluster(collationContext(cluster.value, self.name));
     if (cluster.value.leader !== undefined && job === undefined)
-      this.parts.postgres.logins?.consider(() => loginTargets(observation));
+      this.parts.postgres.logins?.consider(() => loginTargets(observation), unreachedLeader(observation));
   }
 
   /** The core must decide again well before its verdict becomes too old for renewals. */

@@ -19,6 +19,7 @@ export function grantBody({ name, connUrl, apiUrl, slots, own }: GrantRequest): 
       scope: own.scope,
       to: own.to,
       promise_ms: own.grantMs,
+      ...(own.isUnfit && { unfit: true }),
       reign: own.term,
       number: own.number,
     },
@@ -56,7 +57,8 @@ function ownFrom(value: unknown): OwnGrantRequest | Problem {
   const order = orderFrom(value);
   if ('code' in order) return order;
   const grantMs = isRecord(value) ? countAt(value, 'promise_ms') : undefined;
-  return grantMs === undefined ? invalid('kornak.promise_ms', 'a number of milliseconds') : { ...order, grantMs };
+  if (grantMs === undefined) return invalid('kornak.promise_ms', 'a number of milliseconds');
+  return { ...order, grantMs, ...(isRecord(value) && value['unfit'] === true && { isUnfit: true }) };
 }
 
 function orderFrom(value: unknown): Omit<OwnGrantRequest, 'grantMs'> | Problem {

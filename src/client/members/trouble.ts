@@ -21,11 +21,13 @@ const CONCERNS: Readonly<Record<Concern['kind'], string>> = {
   restarted: 'shared memory was lost',
   tablespace: 'tablespace unhealthy',
   updating: 'being updated',
+  files: 'files lost',
 };
 
 export function fitnessLabels({ kornak }: MemberData): readonly string[] {
   const { unfit, concerns = [], refusedLogins = [] } = kornak ?? {};
-  const isExplained = unfit === 'failing' && concerns.some(({ kind }) => kind === 'volume' || kind === 'sessions');
+  const isExplained =
+    unfit === 'failing' && concerns.some(({ kind }) => ['files', 'volume', 'sessions'].includes(kind));
   const isUpdating = concerns.some(({ kind }) => kind === 'updating');
   return [
     ...(unfit === undefined || isExplained ? [] : [UNFIT[unfit]]),

@@ -15,8 +15,10 @@ import { needsFeedback } from '../slots/needs-feedback.ts';
 import { tagsInEffect } from '../topology/detour.ts';
 import type { Topology } from '../topology/whom-to-follow.ts';
 import { slotNameOf } from '../layout/slot-name.ts';
+import { withLeaderSeen } from './memory/note-leader.ts';
 import { upstreamOf } from './replica/upstream.ts';
 import { type Problem, problemFields } from '../../errors/problem.ts';
+import { hasLostFiles } from '../model/fitness.ts';
 import { isMigrating } from '../model/migration.ts';
 import { isDemotedForSwitch } from '../model/cluster-switch.ts';
 import { carriesSlots, followedRecord, withCarriedSlots } from '../slots/carried-slots.ts';
@@ -97,7 +99,7 @@ function mayWrite(obs: Observation, mem: Memory): boolean {
   if (job?.job.kind === 'bootstrap') return false;
   const sql = known(postgres.sql);
   if (sql !== undefined) return sql.kind === 'primary';
-  if (postgres.data.kind === 'unreadable') return mayWriteUnread(obs, mem);
+  if (postgres.data.kind === 'unreadable' || postgres.lostFiles !== undefined) return mayWriteUnread(obs, mem);
   if (postgres.data.kind !== 'cluster') return false;
   // The server does not answer. standby.signal shows how it was started, but a promotion removes that file only at its end.
   return !postgres.data.standbySignal || mem.role === 'primary' || job?.job.kind === 'promote';
@@ -140,7 +142,7 @@ function recoveryIn(
 }
 
 export function makeContext(obs: Observation, mem: Memory): Context {
-  const view = known(obs.cluster);
+  const view = withLeaderSeen(known(obs.cluster), mem);
   const shared = view?.config.value ?? mem.lastConfig ?? decodeDynamicConfig(obs.self.initialConfig).config;
   const sql = known(obs.postgres.sql);
   const topology = topologyOf(obs, mem, view);
@@ -246,6 +248,11 @@ export function leaderServes(ctx: Context): boolean {
   const data = ctx.leader === undefined ? undefined : memberOf(ctx, ctx.leader.name)?.data;
   if (data?.state !== 'running') return false;
   return data.role === 'primary' || (data.role === 'standby_leader' && ctx.config.standbyCluster !== undefined);
+}
+
+/** The leader's server can be followed, and has its files, so a member may be cloned or rewound from it. */
+export function isLeaderSource(ctx: Context): boolean {
+  return ctx.leader !== undefined && leaderServes(ctx) && !hasLostFiles(memberOf(ctx, ctx.leader.name)?.data);
 }
 
 /** The contents of pg_control, only while the server is down. */

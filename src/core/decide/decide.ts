@@ -29,7 +29,8 @@ import { leaseVerdict } from './lease/verdict.ts';
 import { FALLBACK, RULES } from './rules.ts';
 import { mayBeReplaced } from './lease/isolation.ts';
 import { noteReportedSuspicion } from './failover/rules-spare-replicas.ts';
-import { noteVotersMissed } from './leader/rules-rejected.ts';
+import { noteLockout } from './server/locked-out.ts';
+import { noteMissedVoters } from './leader/rules-rejected.ts';
 
 function firstMatch(ctx: Context): { rule: Rule; ruling: Ruling } {
   for (const rule of RULES) {
@@ -83,7 +84,8 @@ function withSuspicion(ctx: Context): Context {
     link: noteLink(ctx),
     askedCheck: noteAskedCheck(ctx),
     openCheck: noteOpenCheck(ctx),
-    votersMissedMs: noteVotersMissed(ctx),
+    lockedOutMs: noteLockout(ctx),
+    ...noteMissedVoters(ctx),
   });
   return mem === ctx.mem ? ctx : { ...ctx, mem };
 }

@@ -10,7 +10,7 @@ type Leads = Readonly<Record<LeadSituation, Cell>>;
  */
 export const ANYWHERE: ReadonlySet<RuleId> = new Set(
   rules(
-    'Y05 W10 Y15 Y25 F04 F05 F28 F30 F35 F40 F50 H10 X10 X15 X20 X30 X40 N10 N20 T10 T20 T30 T40 J10 J20 Q02 Q04 Q06 Q08 Q10 Q20 Q25 Q30 Q35 Q40 Q50 H45 H47 K05 K10 K20 K30 K40 K50 K55 K60 Y60 Y95 G10 R10 B10 W20 W30 T50 T60 T65 T67 T70 L15 Z90',
+    'Y05 W10 Y15 Y25 F04 F05 F28 F30 F35 F40 F50 H10 H15 X10 X15 X20 X30 X40 N10 N20 T10 T20 T30 T40 J10 J20 Q02 Q04 Q06 Q08 Q10 Q20 Q25 Q30 Q35 Q40 Q50 H45 H47 K05 K10 K20 K30 K40 K50 K55 K60 Y60 Y95 G10 R10 B10 W20 W30 T50 T60 T65 T67 T70 L15 Z90',
   ),
 );
 
@@ -29,12 +29,12 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
     },
     standby: {
       held: rules('Y85 Y86 U30 C25 L20 L30 L32 L35 L37 L40 L50'),
-      named: rules('L10'),
+      named: rules('B80 L10'),
       other: rules(
-        'G40 M20 V02 V07 V10 V20 V25 V26 V30 V35 V37 V38 V40 V47 V49 V60 V62 V72 V76 V78 V80 V85 R12 R15 R18 R20 R22 R30 R40 R57 R60 M35 M37 M38 M40 M50 R80 R82 R50 R55 R90',
+        'G40 B80 M20 V02 V07 V10 V20 V25 V26 V30 V35 V37 V38 V40 V47 V49 V60 V62 V72 V76 V78 V80 V85 R12 R15 R18 R20 R22 R30 R40 R57 R60 M35 M37 M38 M40 M50 R80 R82 R50 R55 R90',
       ),
       nobody: rules(
-        'G20 G30 G40 V02 V05 V08 V09 V10 V20 V22 V25 V26 V28 V30 V35 V37 V38 V40 V45 V47 V48 V50 V55 V60 V62 V65 V70 V72 V76 V78 V80 V85',
+        'G20 G30 G40 B80 V02 V05 V08 V09 V10 V20 V22 V25 V26 V28 V30 V35 V37 V38 V40 V45 V47 V48 V50 V55 V60 V62 V65 V70 V72 V76 V78 V80 V85',
       ),
       unknown: rules('U25 U30'),
     },
@@ -60,7 +60,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('U20 U30'),
     },
     empty: {
-      held: rules('U30 B05'),
+      held: rules('H30 U30 B05'),
       named: rules('B80'),
       other: rules('B65 B70'),
       nobody: rules('B40 B50 B60 B75 B80'),
@@ -74,14 +74,14 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('U30'),
     },
     foreign: {
-      held: rules('B05'),
+      held: rules('H30 B05'),
       named: rules('B80'),
       other: rules('M10 B80'),
       nobody: rules('B80'),
       unknown: rules('U30'),
     },
     unreadable: {
-      held: rules('B80'),
+      held: rules('H30 B05 B80'),
       named: rules('B80'),
       other: rules('B80'),
       nobody: rules('B80'),
@@ -139,14 +139,14 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       unknown: rules('U30'),
     },
     foreign: {
-      held: rules('B05'),
+      held: rules('H30 B05'),
       named: rules('B80'),
       other: rules('M10 B80'),
       nobody: rules('B80'),
       unknown: rules('U30'),
     },
     unreadable: {
-      held: rules('B80'),
+      held: rules('H30 B05 B80'),
       named: rules('B80'),
       other: rules('B80'),
       nobody: rules('B80'),

@@ -98,7 +98,8 @@ function roleOfStandby(ctx: Context): string {
 }
 
 function roleOf(ctx: Context): string {
-  if (ctx.obs.postgres.data.kind !== 'cluster') return 'uninitialized';
+  const { kind } = ctx.obs.postgres.data;
+  if (kind !== 'cluster' && (kind !== 'unreadable' || ctx.primary === undefined)) return 'uninitialized';
   if (ctx.primary !== undefined) return ctx.held === undefined && !ctx.paused ? 'demoted' : 'primary';
   if (ctx.standby !== undefined) return roleOfStandby(ctx);
   if (ctx.mem.role === 'primary')

@@ -10,7 +10,7 @@ export const RULE_ORDER: readonly RuleId[] = [
   // A primary in maintenance mode, one that no agent has managed yet, or one just initialized is not fenced.
   'Y10', 'Y15', 'Y20', 'Y25', 'Y28', 'Y30', 'Y35', 'Y40', 'Y45', 'Y50', 'F04', 'F05', 'F06', 'F07',
   // Fencing: a server that may accept writes without the lease is handled whatever else is going on.
-  'F10', 'F20', 'F25', 'F28', 'F30', 'F35', 'F40', 'F50', 'H10',
+  'F10', 'F20', 'F25', 'F28', 'F30', 'F35', 'F40', 'F50', 'H10', 'H15',
   // The agent is shutting down or being replaced.
   'X10', 'X15', 'X20', 'X30', 'X40',
   // The primary is unfit to lead.

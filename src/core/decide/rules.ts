@@ -29,6 +29,7 @@ import { BEFORE_STOP_RULES } from './server/rules-before-stop.ts';
 import { BUSY_RULES } from './server/rules-busy.ts';
 import { DOWN_RULES } from './server/rules-down.ts';
 import { HEALTH_RULES, UNFIT_RULES, STORAGE_RULES } from './server/rules-health.ts';
+import { LOST_FILES_RULES } from './server/rules-lost-files.ts';
 import { RESTART_REQUEST_RULES, RESTART_RULES } from './server/rules-restart.ts';
 import { SHUTDOWN_RULES } from './server/rules-shutdown.ts';
 import { SILENT_RULES } from './server/rules-silent.ts';
@@ -104,6 +105,7 @@ const DEFINED: readonly Rule[] = [
   BUSY_RULES,
   DOWN_RULES,
   HEALTH_RULES,
+  LOST_FILES_RULES,
   UNFIT_RULES,
   STORAGE_RULES,
   volumeRules(rulesAfter),

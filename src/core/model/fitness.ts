@@ -11,6 +11,7 @@ export const DAMAGE_CAPABILITY = 'damage';
 
 /**
  * volume: a tablespace or the WAL directory is missing. sessions: the server fails every new session. Both make it unfit.
+ * files: files were deleted or replaced under the running server. It is unfit too, and no source of a copy.
  * collation, library: the host does not match the data, so the member is chosen last.
  * damage: a query or a checksum pass has found damaged pages. It is chosen last too, also as the source of a copy.
  * reindex: the host sorts text differently from the one that wrote the indexes. See `needsReindex`.
@@ -27,6 +28,7 @@ export const CONCERN_KINDS = [
   'reindex',
   'damage',
   'updating',
+  'files',
 ] as const;
 
 export interface Concern {
@@ -101,7 +103,11 @@ export function concernText(
 /** Why the member cannot serve as the primary. */
 export function whyUnfit(member: FitnessReport | undefined): string | undefined {
   const unfit = member?.kornak?.unfit;
-  return unfit && (concernText(member, 'volume', 'sessions') ?? unfit);
+  return unfit && (concernText(member, 'files', 'volume', 'sessions') ?? unfit);
+}
+
+export function hasLostFiles(member: FitnessReport | undefined): boolean {
+  return concernText(member, 'files') !== undefined;
 }
 
 /** An unfit member is no rival of a fit one. Among unfit members, the one with the most WAL must still win. */

@@ -188,6 +188,13 @@ export interface StandbyStatus {
 
 export type SqlStatus = PrimaryStatus | StandbyStatus;
 
+/** Files that PostgreSQL cannot do without were deleted or replaced while it was running. */
+export interface LostFiles {
+  readonly detail: string;
+  /** Other files have taken their place. A server that keeps running then damages them, and can send garbage as WAL. */
+  readonly isReplaced: boolean;
+}
+
 /** Everything known about the local PostgreSQL. */
 export interface LocalPostgres {
   readonly data: DataDirectory;
@@ -203,6 +210,8 @@ export interface LocalPostgres {
   readonly exitedAfterCrash?: boolean;
   /** This standby has replayed WAL that its primary lost on the same timeline. It lasts until the data is replaced. */
   readonly isAheadOfPrimary?: boolean;
+  /** It lasts until the agent replaces the data, or another server runs on it. */
+  readonly lostFiles?: LostFiles | undefined;
   /** The answer of the current postmaster. It is unknown if none runs, whatever an earlier one reported. */
   readonly sql: Seen<SqlStatus>;
   /** The server's last log lines, if the last start failed. */

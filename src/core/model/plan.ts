@@ -68,6 +68,8 @@ export interface FailsafeCall {
   readonly mayLeadAgain: boolean;
   /** It may also be re-created outside failsafe mode, if etcd expires the lease early. */
   readonly mayOutliveLease: boolean;
+  /** The primary has a fault for which it would hand over if it could reach etcd. */
+  readonly isUnfit?: true;
 }
 
 export interface FailsafePeer {
@@ -77,7 +79,13 @@ export interface FailsafePeer {
 
 /** How to answer a request for a failsafe grant. `status` and `why` form the HTTP response. */
 export type GrantVerdict =
-  | { readonly kind: 'give'; /** Used if the request has no length. */ readonly grantMs: number }
+  | {
+      readonly kind: 'give';
+      /** Used if the request has no length. */
+      readonly grantMs: number;
+      /** An election is possible, so a leader that reports a fault gets no grant. */
+      readonly refusesUnfit?: true;
+    }
   | { readonly kind: 'refuse'; readonly status: 500 | 502 | 503; readonly why: string };
 
 /** One fully specified action. Executing it requires no further decisions. */

@@ -4,6 +4,18 @@ import type { DirectoryFacts } from './protocol.ts';
 /** Hidden files and lost+found, which do not make a data directory non-empty. */
 const IGNORED = /^(\..*|lost\+found)$/;
 const ENTRIES_MAX = 6;
+/**
+ * Entries that PostgreSQL never removes, and without which its data is lost. pg_wal is not among them: after its loss, the running
+ * primary has the only complete copy of the latest commits.
+ */
+export const ESSENTIAL_ENTRIES: readonly string[] = [
+  'PG_VERSION',
+  'base',
+  'global',
+  'pg_multixact',
+  'pg_subtrans',
+  'pg_xact',
+];
 
 /** Whether an entry may exist in an empty data directory. The agent does not own such entries. */
 export function isForeignEntry(name: string): boolean {
@@ -30,7 +42,11 @@ export async function look(
     hasBackupLabel: names.includes('backup_label'),
     hasLogList: names.includes('current_logfiles'),
     ...(unfinished === undefined ? {} : { unfinished }),
-    ...(control === undefined ? {} : { controlMs: control.mtimeMs }),
+    essentials: ESSENTIAL_ENTRIES.filter((name) => names.includes(name)),
+    ...(control && {
+      controlMs: control.mtimeMs,
+      controlFile: { inode: control.ino, bornMs: control.birthtimeMs, changedMs: control.ctimeMs },
+    }),
     ...(log?.isFile() === true && { logBytes: log.size }),
     ...(pidFile === undefined ? {} : { pidFile }),
   };

@@ -12,6 +12,13 @@ export type DiskRequest = { readonly id: number } & (
   | { readonly op: 'write'; readonly dir: string }
 );
 
+/** Distinguishes the files that appear at one path. An inode number alone is soon used again. */
+export interface FileIdentity {
+  readonly inode: number;
+  readonly bornMs: number;
+  readonly changedMs: number;
+}
+
 /** A snapshot of the data directory. */
 export interface DirectoryFacts {
   /** The first few entries that are not hidden. */
@@ -20,6 +27,9 @@ export interface DirectoryFacts {
   readonly unfinished?: string;
   /** The modification time of pg_control, if it exists. */
   readonly controlMs?: number;
+  readonly controlFile?: FileIdentity;
+  /** The entries of `ESSENTIAL_ENTRIES` that exist. */
+  readonly essentials?: readonly string[];
   readonly hasSignal: boolean;
   /** The directory is a backup that was never started. */
   readonly hasBackupLabel: boolean;

@@ -131,6 +131,7 @@ export class FailsafeGrants {
     const receivedMs = this.options.clock.bootMs();
     const { verdict } = this;
     if (verdict.kind === 'refuse') return refused(verdict.status, verdict.why);
+    if (verdict.refusesUnfit && request.own?.isUnfit) return refused(503, 'the leader is unfit, and can be replaced');
     const lengthMs = request.own?.grantMs ?? verdict.grantMs;
     const refusal = this.misdirected(request) ?? this.outOfBounds(request.name, lengthMs);
     if (refusal !== undefined) return refusal;

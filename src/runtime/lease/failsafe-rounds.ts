@@ -128,7 +128,14 @@ export class FailsafeRounds {
     const cancel = clock.after(lateMs, () => {
       if (outage === this.outage) this.noteMissing(member.name, number, `no answer within ${lateMs} ms`);
     });
-    const own = { scope, to: member.name, grantMs: call.watchdogGrantMs ?? grantMs, term, number };
+    const own = {
+      scope,
+      to: member.name,
+      grantMs: call.watchdogGrantMs ?? grantMs,
+      term,
+      number,
+      ...(call.isUnfit && { isUnfit: call.isUnfit }),
+    };
     const budgetMs = Math.ceil(deadlineMs(0, grantMs));
     const answer = await peers.askFailsafe(member.apiUrl, { name, connUrl, apiUrl, slots, own }, budgetMs);
     cancel();

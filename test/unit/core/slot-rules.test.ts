@@ -534,7 +534,13 @@ describe('a cascading replica whose upstream has removed its WAL', () => {
       const failed = following(there, { ...begun().memory, notStreamingSinceMs: LONG_AGO }).memory;
       expect(following(there, failed).plan.steps).toMatchObject(follows('c'));
       const back = { ...cascade, postgres: lacking('c') };
-      expect(following(back, { ...failed, notStreamingSinceMs: LONG_AGO }).memory.reclone?.cause).toBe('walRemoved');
+      expect(
+        following(back, {
+          ...failed,
+          cloneTurn: { askedMs: LONG_AGO, first: undefined },
+          notStreamingSinceMs: LONG_AGO,
+        }).memory.reclone?.cause,
+      ).toBe('walRemoved');
     },
   );
 

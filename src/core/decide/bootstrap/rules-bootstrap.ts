@@ -4,7 +4,7 @@ import type { ClusterView } from '../../model/cluster.ts';
 import type { FollowTarget } from '../../model/job.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { cloneSource } from './clone-source.ts';
-import { isTagged, leaderServes, settingsGiven, settingsWith, startJob } from '../context.ts';
+import { isTagged, isLeaderSource, settingsGiven, settingsWith, startJob } from '../context.ts';
 import { healing, isVoter } from '../replica/healing.ts';
 import { disposalOf, keepForOperator, setAsideStep } from '../replica/unrewindable.ts';
 import { leaveSyncForRepair } from '../leader/leave-sync.ts';
@@ -12,6 +12,7 @@ import { LIMITS } from '../limits.ts';
 import { releaseStep } from '../lease/release.ts';
 import { leadsStandby } from '../standby-cluster/remote.ts';
 import { copyMethods } from './rules-copy-cluster.ts';
+import { isFailoverPossible } from '../failover/failover-possible.ts';
 import { takeOverOf } from '../failover/take-over.ts';
 import { slotNameOf } from '../../layout/slot-name.ts';
 import { isSystemId, reportConfig } from './rules-identity.ts';
@@ -215,7 +216,7 @@ function clone(ctx: Context): Ruling | undefined {
   const { leader, view, mem } = ctx;
   if (!isToClone(ctx) || view === undefined || leader === undefined) return undefined;
   const from = cloneSource(ctx, leader.name);
-  if (!leaderServes(ctx) || from === undefined)
+  if (!isLeaderSource(ctx) || from === undefined)
     return {
       why: `waiting for leader ${leader.name} to accept connections before cloning`,
       wakeInMs: LIMITS.primaryQuietMs,
@@ -313,9 +314,15 @@ function restore(ctx: Context): Ruling | undefined {
   };
 }
 
+/** A leader must promote or manage its running server, whatever it can read. */
+function mayGoOn({ held, obs: { postgres } }: Context): boolean {
+  const { data, postmaster } = postgres;
+  return data.kind === 'cluster' || (data.kind === 'unreadable' && held !== undefined && postmaster !== undefined);
+}
+
 function waitForCluster(ctx: Context): Ruling | undefined {
   const { data } = ctx.obs.postgres;
-  if (data.kind === 'cluster') return undefined;
+  if (mayGoOn(ctx)) return undefined;
   if (data.kind === 'foreign') return asError(REPLICATION_ERRORS.dataDirectoryNotEmpty({ detail: data.what }));
   if (data.kind === 'unfinished' && ctx.mem.asideRefused !== undefined)
     return asError(REPLICATION_ERRORS.cannotMoveAside({ work: data.work, detail: ctx.mem.asideRefused }));
@@ -331,6 +338,11 @@ function waitForCluster(ctx: Context): Ruling | undefined {
   return { why: `waiting for ${who}${hint}` };
 }
 
+/** A read can fail for a moment, and waiting longer is still best if no other member could take over. */
+function mayBecomeReadable(ctx: Context): boolean {
+  return ctx.nowMs - (ctx.mem.goneMs ?? ctx.nowMs) < LIMITS.primaryQuietMs || !isFailoverPossible(ctx);
+}
+
 /** A leader without data would otherwise block a failover for as long as a start may take. */
 function releaseLock(ctx: Context): Ruling | undefined {
   const { data, postmaster } = ctx.obs.postgres;
@@ -338,7 +350,7 @@ function releaseLock(ctx: Context): Ruling | undefined {
   // A standby leader clones the remote cluster, as any other member in its place would have to.
   if (data.kind === 'empty' && leadsStandby(ctx)) return undefined;
   if (data.kind === 'unfinished' && leadsStandby(ctx)) return undefined;
-  if (data.kind === 'cluster' || data.kind === 'unreadable') return undefined;
+  if (data.kind === 'cluster' || (data.kind === 'unreadable' && mayBecomeReadable(ctx))) return undefined;
   const problem = REPLICATION_ERRORS.leaderHasNoData({
     state: data.kind === 'foreign' ? 'not a PostgreSQL cluster' : data.kind,
   });

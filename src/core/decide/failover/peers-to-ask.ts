@@ -3,6 +3,7 @@ import { type Context, memberOf, type Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { allowsHandover, deferralMs, isHandedOver } from './handover.ts';
 import { standbysToAsk } from './rules-crash.ts';
+import { missedVotersToAsk } from '../leader/rules-rejected.ts';
 import { votersToAsk } from '../lease/isolation.ts';
 import { successorsToAsk } from '../server/broken-link.ts';
 
@@ -15,7 +16,7 @@ export function peersToAsk(ctx: Context, ruling: Ruling): readonly PeerAddress[]
   if (voters.length > 0) return voters;
   const successors = successorsToAsk(ctx);
   if (successors.length > 0) return successors;
-  const named = ruling.probe ?? standbysToAsk(ctx);
+  const named = ruling.probe ?? [...standbysToAsk(ctx), ...missedVotersToAsk(ctx)];
   const others =
     named.length === 0 && mayMatter(ctx) && !isSuccessorKnown(ctx)
       ? (ctx.view?.members ?? []).map((member) => member.name)

@@ -22,7 +22,7 @@ import { betterOff, storageBarsStart, unfitOf } from '../server/unfit.ts';
 import { lastLeaseMs } from '../lease/lease-length.ts';
 import { HA_ERRORS } from '../../../errors/ha.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
-import { forcedCandidate, leadsDespiteLoss } from '../wal/wal-state.ts';
+import { forcedCandidate, isStuckAtLostFiles, leadsDespiteLoss } from '../wal/wal-state.ts';
 import { reindexBar } from '../../election/reindex-bar.ts';
 
 /** A key that vanished while nothing watched its lease may have expired too. With votes, the cause does not matter. */
@@ -236,7 +236,9 @@ function unreadableWal(ctx: Context): Ruling | undefined {
   return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-function mayLoseUnreplayed({ me, config }: Context, { view, standby }: Vacant): boolean {
+function mayLoseUnreplayed(ctx: Context, { view, standby }: Vacant): boolean {
+  const { me, config } = ctx;
+  if (isStuckAtLostFiles(ctx, view)) return true;
   const request = view.failover.value;
   if (request?.candidate === me) return request.leader === undefined;
   const behind = bytesBehind(view, { timeline: standby.timeline, lsn: standby.replayedLsn });

@@ -1,4 +1,5 @@
 // Failsafe mode (docs/explain/safety.md): the leader continues without etcd while every member in /failsafe grants it.
+import { containsName } from '../../election/union.ts';
 import type { ClusterView, FailsafeMembers } from '../../model/cluster.ts';
 import { changed } from '../../model/changed.ts';
 import type { Memory } from '../../model/memory.ts';
@@ -9,6 +10,9 @@ import { stoppingFor } from '../../model/restore.ts';
 import { known } from '../../model/seen.ts';
 import { statusOfLeader } from '../../slots/status-of-leader.ts';
 import type { Context, HeldLease } from '../context.ts';
+import { isNeverLeader } from '../../model/tags.ts';
+import { brokenLink } from '../server/broken-link.ts';
+import { rejectedAgent, unfitOf } from '../server/unfit.ts';
 import { slotContextOf } from '../slots/slot-context.ts';
 import { shortLeaseMs } from '../../settings/leader-lease.ts';
 import { wantedLeaseMs } from '../lease/lease-length.ts';
@@ -110,6 +114,7 @@ export function failsafeCall(ctx: Context): FailsafeCall | undefined {
     mayLeadAgain:
       ctx.view === undefined || ctx.view.revision < held.term || whyNotAgain(ctx, held, ctx.view) === undefined,
     mayOutliveLease: mayOutliveLease(ctx, held),
+    ...((unfitOf(ctx) ?? rejectedAgent(ctx) ?? brokenLink(ctx)) !== undefined && { isUnfit: true }),
   };
 }
 
@@ -154,7 +159,23 @@ export function grantVerdict(ctx: Context, steps: Plan['steps']): GrantVerdict {
   const contends = steps.some((step) => step.kind === 'putVote' || step.kind === 'takeKey');
   if (contends || mayHaveVoted(ctx))
     return { kind: 'refuse', status: 503, why: 'this member has voted, or may have voted, in a leader election' };
-  return { kind: 'give', grantMs: ctx.config.ttlMs };
+  return couldReplaceLeader(ctx) ? verdictOfSuccessor(ctx) : { kind: 'give', grantMs: ctx.config.ttlMs };
+}
+
+function verdictOfSuccessor(ctx: Context): GrantVerdict {
+  return ctx.standby?.receiver?.status === 'streaming'
+    ? { kind: 'give', grantMs: ctx.config.ttlMs, refusesUnfit: true }
+    : { kind: 'refuse', status: 503, why: 'this synchronous standby is not streaming' };
+}
+
+/**
+ * etcd works, and only the leader cannot reach it. Such a leader can neither hand over nor replace a synchronous standby, so grants
+ * would keep it even when it no longer commits.
+ */
+function couldReplaceLeader(ctx: Context): boolean {
+  const { view, leader, standby, me, paused } = ctx;
+  if (view === undefined || leader !== undefined || standby === undefined || paused) return false;
+  return containsName(view.sync.value.voters, me) && !isNeverLeader(ctx.obs.self.tags) && unfitOf(ctx) === undefined;
 }
 
 function mayHaveVoted(ctx: Context): boolean {

@@ -6,9 +6,14 @@ import { LIMITS } from '../limits.ts';
 import type { Leading, Task } from './leading.ts';
 import { isReplacingData } from './leave-sync.ts';
 
-/** Leaves /sync unchanged for a short time after a restart, while healthy synchronous standbys have yet to connect. */
+/**
+ * Leaves /sync unchanged for a short time after a restart, while healthy synchronous standbys have yet to connect.
+ * The same holds while the leader is about to resign because it refuses their logins.
+ */
 export function awaitReconnection({ ctx, primary }: Leading, running: readonly Member[]): Task | undefined {
   const { mem, nowMs, view } = ctx;
+  if (mem.lockedOutMs !== undefined)
+    return { why: 'pg_hba.conf refuses all standbys; keeping them in /sync', level: 'DEBUG', steps: [], soon: true };
   if (typeof mem.reopenedMs !== 'number' || nowMs - mem.reopenedMs >= LIMITS.restartReconnectMs) return undefined;
   if (ctx.config.synchronousMode === 'off' || view?.sync.value.leader !== ctx.me) return undefined;
   const streaming = primary.senders

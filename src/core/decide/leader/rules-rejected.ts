@@ -9,9 +9,15 @@ import { LIMITS } from '../limits.ts';
 import { betterOff, rejectedAgent } from '../server/unfit.ts';
 import { changeEvent, runningOthers } from './sync-task.ts';
 import type { MemberData } from '../../model/cluster.ts';
+import type { Lsn } from '../../model/lsn.ts';
+import type { Memory } from '../../model/memory.ts';
+import { known } from '../../model/seen.ts';
 
 /** A replica that is further behind the leader's last published position would hold up commits while it catches up. */
 const SPARE_LAG_BYTES = 16n * 2n ** 20n;
+
+/** One large record, or a conflict with a query, can hold up replay for this long. */
+const REPLAY_PAUSE_MS = 30_000;
 
 function isStreaming({ replicationState, kornak }: MemberData): boolean {
   return replicationState === 'streaming' || kornak?.receivesWal === true;
@@ -30,10 +36,49 @@ function lacksVoters({ view, me }: Context): boolean {
   return streaming.length < Math.max(1, voters.length - quorum);
 }
 
-export function noteVotersMissed(ctx: Context): number | undefined {
+/** The positions of the standbys in /sync whose agents answer. */
+function replayOfVoters({ view, obs }: Context): readonly { readonly replayed: Lsn; readonly backlog: bigint }[] {
+  return [...obs.peers].flatMap(([name, answer]) => {
+    const { receivedLsn, replayedLsn: replayed } = known(answer) ?? {};
+    if (replayed === undefined || !containsName(view?.sync.value.voters ?? [], name)) return [];
+    return [{ replayed, backlog: (receivedLsn ?? replayed) - replayed }];
+  });
+}
+
+function votersReplayNow(ctx: Context): Memory['votersReplay'] {
+  const before = ctx.mem.votersReplay;
+  const voters = replayOfVoters(ctx);
+  if (voters.length === 0) return before;
+  const sum = voters.reduce((total, { replayed }) => total + replayed, 0n);
+  if (before === undefined) return { sum, sinceMs: ctx.mem.votersMissedMs ?? ctx.nowMs };
+  return before.sum === sum ? before : { sum, sinceMs: ctx.nowMs };
+}
+
+export function noteMissedVoters(ctx: Context): Pick<Memory, 'votersMissedMs' | 'votersReplay'> {
   const rejected = ctx.held && rejectedAgent(ctx);
   const isMissed = rejected !== undefined && lacksVoters(ctx) && betterOff(ctx, rejected).length === 0;
-  return isMissed ? (ctx.mem.votersMissedMs ?? ctx.nowMs) : undefined;
+  if (!isMissed) return { votersMissedMs: undefined, votersReplay: undefined };
+  return { votersMissedMs: ctx.mem.votersMissedMs ?? ctx.nowMs, votersReplay: votersReplayNow(ctx) };
+}
+
+/** The standbys in /sync, while they may be about to be removed. */
+export function missedVotersToAsk({ view, mem, nowMs }: Context): readonly string[] {
+  const isDue = mem.votersMissedMs !== undefined && nowMs - mem.probedMs >= LIMITS.crashProbeMs;
+  return isDue ? (view?.sync.value.voters ?? []) : [];
+}
+
+/**
+ * If no replica streams, the primary may be refusing their logins too. A standby that is still replaying is then its only possible
+ * successor, and passes the leader's check when it has finished.
+ */
+function awaitReplay(ctx: Context): Ruling | undefined {
+  const { mem, nowMs, config } = ctx;
+  const voters = replayOfVoters(ctx);
+  if (mem.votersReplay === undefined || voters.length === 0) return undefined;
+  const hasBacklog = voters.some(({ backlog }) => backlog > LIMITS.partialRecordBytes);
+  if (nowMs - mem.votersReplay.sinceMs > (hasBacklog ? REPLAY_PAUSE_MS : config.healthTimeoutMs)) return undefined;
+  const why = 'cannot query PostgreSQL; waiting for a synchronous standby to replay its WAL, so that it can take over';
+  return { why, level: 'WARNING', wakeInMs: LIMITS.crashProbeMs };
 }
 
 /**
@@ -72,6 +117,8 @@ function replaceVoters(ctx: Context): Ruling | undefined {
   if (nowMs - (mem.votersMissedMs ?? nowMs) <= config.healthTimeoutMs) return undefined;
   const spares = streamingSpares(ctx);
   if (config.synchronousModeStrict && spares.length === 0) return undefined;
+  const waiting = spares.length === 0 ? awaitReplay(ctx) : undefined;
+  if (waiting !== undefined) return waiting;
   if (view.sync.value.voters.length === 0 && !ctx.obs.unsettled.has('sync')) return waitFor(ctx, spares);
   const value = { leader: ctx.me, voters: [], quorum: 0 };
   const why = 'a synchronous standby is not streaming, and PostgreSQL cannot be queried';

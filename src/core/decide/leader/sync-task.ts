@@ -65,6 +65,8 @@ export function runningOthers(ctx: Context): readonly Member[] {
     ({ name, data }) =>
       (data.state === 'running' || isStartingTogether(ctx)) &&
       !isSameName(name, ctx.me) &&
+      // A member that cannot read its data directory does not vote.
+      data.role !== 'uninitialized' &&
       !isNeverSync(data.tags) &&
       allowsSite(policyOf(ctx), data.site) &&
       // Commits would wait for an unfit member's disk.

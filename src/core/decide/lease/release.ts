@@ -15,7 +15,10 @@ function steppedDown(ctx: Context): MemberData {
 }
 
 export function releaseStep(ctx: Context, term: number, optime: Lsn | undefined, switchLsn?: Lsn): Step {
-  const { data } = ctx.obs.postgres;
+  const { data, lostFiles } = ctx.obs.postgres;
+  // The position in pg_control may be that of another copy.
+  if (lostFiles !== undefined || ctx.mem.yielding?.hasLostFiles === true)
+    return { kind: 'releaseKey', term, optime: undefined, timeline: undefined, member: steppedDown(ctx) };
   const isClean = data.kind === 'cluster' && data.control.state === 'shut down';
   const timeline = isClean ? data.control.checkpointTimeline : undefined;
   return { kind: 'releaseKey', term, optime, switchLsn, timeline, member: steppedDown(ctx) };

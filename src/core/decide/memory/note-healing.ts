@@ -13,6 +13,7 @@ type HealingFacts = Pick<
   Memory,
   | 'healing'
   | 'reclone'
+  | 'cloneTurn'
   | 'recorded'
   | 'asideRefused'
   | 'notStreamingSinceMs'
@@ -24,6 +25,7 @@ type HealingFacts = Pick<
 const HEALTHY: HealingFacts = {
   healing: undefined,
   reclone: undefined,
+  cloneTurn: undefined,
   recorded: undefined,
   asideRefused: undefined,
   notStreamingSinceMs: undefined,

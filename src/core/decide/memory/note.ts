@@ -17,6 +17,7 @@ import { isSlotStep } from '../slots/slot-tasks.ts';
 import { follows, noteHealing } from './note-healing.ts';
 import { type Noted, noteEnded } from './note-ended.ts';
 import { noteIsolation } from '../lease/isolation.ts';
+import { noteLeader } from './note-leader.ts';
 import { noteWal } from './note-wal.ts';
 
 function roleNow(postgres: LocalPostgres, mem: Memory): RoleSeen {
@@ -178,6 +179,7 @@ function noteView(mem: Memory, obs: Observation): Memory {
     failsafe: failsafeSeen(mem, view, obs),
     candidateSinceMs: view.leader !== undefined ? undefined : (mem.candidateSinceMs ?? obs.nowMs),
     better: view.leader === undefined || mem.suspicion !== undefined ? mem.better : undefined,
+    leaderSeen: noteLeader(mem, view, obs.self.name),
     termSeen: noteTerm(mem, view.term.revision, obs.nowMs),
     switchover: other && mem.switchover?.releasedMs !== undefined ? undefined : mem.switchover,
   });

@@ -1,7 +1,7 @@
 import type { ClusterView, LeaderKey } from '../../model/cluster.ts';
 import type { LeaderLine } from '../../recovery/divergence.ts';
 import type { Context } from '../context.ts';
-import { leaderServes, memberOf } from '../context.ts';
+import { isLeaderSource, leaderServes, memberOf } from '../context.ts';
 
 /**
  * The leader's timeline and its history. undefined until /history is known to belong to the current term: a term that
@@ -30,6 +30,6 @@ export function isLeaderStandby(ctx: Context): boolean {
 
 /** pg_rewind reads the source's pg_control, which names the new timeline only after the checkpoint that follows a promotion. */
 export function rewindSourceReady(ctx: Context): boolean {
-  if (ctx.leader === undefined || !leaderServes(ctx)) return false;
+  if (ctx.leader === undefined || !isLeaderSource(ctx)) return false;
   return memberOf(ctx, ctx.leader.name)?.data.checkpointAfterPromote !== false;
 }

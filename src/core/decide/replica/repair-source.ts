@@ -2,7 +2,7 @@ import type { FollowTarget } from '../../model/job.ts';
 import type { LocalEnd } from '../../recovery/divergence.ts';
 import { judgeDivergence } from '../../recovery/divergence.ts';
 import type { Context } from '../context.ts';
-import { followTarget, leaderServes, memberOf } from '../context.ts';
+import { followTarget, isLeaderSource, memberOf } from '../context.ts';
 import { isLeaderStandby, leaderLine, rewindSourceReady } from './leader-line.ts';
 import { remoteToFollow } from '../standby-cluster/remote.ts';
 import { isDemotedForSwitch } from '../../model/cluster-switch.ts';
@@ -34,7 +34,7 @@ export function repairSource(ctx: Context): RepairSource | undefined {
   return {
     name: leader.name,
     target: followTarget(ctx, leader.name),
-    serves: leaderServes(ctx),
+    serves: isLeaderSource(ctx),
     isRewindReady: rewindSourceReady(ctx),
     isRemote: false,
     isStandby: isLeaderStandby(ctx),

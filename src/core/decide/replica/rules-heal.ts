@@ -9,6 +9,7 @@ import { troubleProblem } from '../../recovery/trouble.ts';
 import { whomToFollow } from '../../topology/whom-to-follow.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { startJob } from '../context.ts';
+import { cloneTurn } from './clone-turn.ts';
 import { healing, isVoter, recordedHere } from './healing.ts';
 import { leaderLine } from './leader-line.ts';
 import { endLeavingSync, leaveSyncFirst, leaveSyncForRepair } from '../leader/leave-sync.ts';
@@ -286,12 +287,24 @@ function leaveForClone(ctx: Context): Ruling | undefined {
   const cause = trouble.kind === 'walRemoved' ? 'walRemoved' : trouble.kind === 'walDamaged' ? 'broken' : 'refused';
   const why = trouble.text;
   if (isVoter(ctx) && ctx.held === undefined) return leaveSyncForRepair(ctx, why);
+  const verdict = ctx.held === undefined ? cloneTurn(ctx, cause) : undefined;
+  if (verdict?.kind === 'wait') {
+    const { memory, events } = healing(ctx, 'clone', 1, `${why}; ${verdict.why}`);
+    return {
+      why: verdict.why,
+      level: 'DEBUG',
+      memory: { ...memory, cloneTurn: verdict.turn },
+      events,
+      wakeInMs: LIMITS.nudgeMs,
+    };
+  }
   return {
     why: `not streaming for ${Math.round(it.forMs / 1000)} s: ${why}`,
     level: 'WARNING',
     ...healing(ctx, 'clone', ctx.mem.cloneTries + 1, why),
     memory: {
       reclone: { cause, why, fromLeader: false },
+      cloneTurn: undefined,
       recorded: undefined,
       ...healing(ctx, 'clone', 1, why).memory,
     },

@@ -14,7 +14,7 @@ import { LIMITS } from '../limits.ts';
 import { needsReindex } from '../../model/fitness.ts';
 
 /** With one standby, nothing shows at which end the fault is. */
-const STANDBYS_MIN = 2;
+export const STANDBYS_MIN = 2;
 /** The fault must last for `health_timeout`, and at least this long. */
 const LASTS_MS_MIN = 5_000;
 /** A retransmission has failed if it is still unanswered after this time. */
@@ -29,7 +29,11 @@ function losingSenders({ senders }: PrimaryStatus, { members }: ClusterView): re
   return areLosing && new Set(own.map(({ name }) => name)).size >= STANDBYS_MIN ? own : [];
 }
 
-function mayResign({ config, paused, mem, obs, me }: Context, primary: PrimaryStatus, view: ClusterView): boolean {
+export function mayResign(
+  { config, paused, mem, obs, me }: Context,
+  primary: PrimaryStatus,
+  view: ClusterView,
+): boolean {
   if (paused || !config.failoverOnCrash || mem.switchover !== undefined || obs.unsettled.has('sync')) return false;
   return view.sync.value.leader === me && waitsForStandby(primary.sync.synchronousCommit);
 }
@@ -41,7 +45,7 @@ function mayRepeatResignation({ mem: { link }, held, nowMs }: Context, senders: 
   return !senders.some(({ name, state }) => state === 'streaming' && isSameName(name, predecessor));
 }
 
-function healthyVoters({ members, sync }: ClusterView): readonly Member[] {
+export function healthyVoters({ members, sync }: ClusterView): readonly Member[] {
   return members.filter(
     ({ name, data }) =>
       sync.value.voters.some((voter) => isSameName(voter, name)) &&
@@ -58,7 +62,7 @@ function answers({ obs, primary }: Context, name: string): boolean {
 }
 
 /** A member that these voters could elect. */
-function successorAmong({ obs }: Context, view: ClusterView, voters: readonly Member[]): string | undefined {
+export function successorAmong({ obs }: Context, view: ClusterView, voters: readonly Member[]): string | undefined {
   if (voters.length <= view.sync.value.quorum) return undefined;
   return voters.find(({ name, data }) => {
     const answer = obs.peers.get(name);
@@ -123,7 +127,7 @@ export function needsItsVoters(ctx: Context): boolean {
   return successorAmong(ctx, view, possible) !== undefined;
 }
 
-/** Defined once the leader should resign. Its lease renewals must succeed, because no successor can be elected without etcd. */
+/** Defined once the fault has lasted. */
 export function brokenLink({
   mem,
   held,
@@ -131,7 +135,7 @@ export function brokenLink({
   config,
 }: Context): { readonly successor: string; readonly standbys: readonly string[] } | undefined {
   const { doubt } = mem.link;
-  if (doubt?.successor === undefined || held === undefined || held.failingSinceMs !== undefined) return undefined;
+  if (doubt?.successor === undefined || held === undefined) return undefined;
   if (nowMs - doubt.sinceMs < Math.max(config.healthTimeoutMs, LASTS_MS_MIN)) return undefined;
   if (nowMs - (doubt.retriedMs ?? nowMs) < UNANSWERED_MS) return undefined;
   return { successor: doubt.successor, standbys: doubt.senders.map(({ name }) => name) };

@@ -17,6 +17,17 @@ export function missingVolumeProblem(ctx: Context): Problem | undefined {
   return detail === undefined ? undefined : REPLICATION_ERRORS.volumeMissing({ detail });
 }
 
+export function lostFilesProblem({ obs: { postgres } }: Context): Problem | undefined {
+  return postgres.lostFiles && REPLICATION_ERRORS.filesLost({ detail: postgres.lostFiles.detail });
+}
+
+/** A former leader reports the loss until the next term, whatever happens to its directory, because its successor must know. */
+function lostFilesText(ctx: Context): string | undefined {
+  const { yielding, termSeen } = ctx.mem;
+  const isAwaitingSuccessor = yielding?.hasLostFiles === true && yielding.term === termSeen?.revision;
+  return lostFilesProblem(ctx)?.message ?? (isAwaitingSuccessor ? yielding.why : undefined);
+}
+
 /** An operator has asked for a new copy, and no part of it would be written to a bare mount point. */
 export function mayRefillVolumes({ mem, obs }: Context): boolean {
   const missing = obs.postgres.fitness?.missingVolumes ?? [];
@@ -48,6 +59,7 @@ export function needsRestart(ctx: Context): boolean {
 export function fitnessReport(ctx: Context): Pick<KornakCapabilities, 'concerns' | 'refusedLogins' | 'sortLibraries'> {
   const { concerns: lesser = [], refusedLogins = [], sortLibraries = {} } = ctx.obs.postgres.fitness ?? {};
   const concerns = [
+    ...concernOf('files', lostFilesText(ctx)),
     ...concernOf('volume', missingVolume(ctx)),
     ...concernOf('sessions', failingSessions(ctx)),
     ...concernOf('restarted', ctx.nowMs < ctx.mem.restartAgainMs ? 'its shared memory was removed' : undefined),

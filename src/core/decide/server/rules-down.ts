@@ -184,8 +184,8 @@ function recoverCrash(ctx: Context): Ruling | undefined {
   const { data } = ctx.obs.postgres;
   // A base backup that has never been started ends where its backup_label says.
   if (!isCrashed(control) || (data.kind === 'cluster' && data.backupLabel === true)) return undefined;
-  if ((ctx.mem.crashRecoveryFailure ?? ctx.mem.walLoss) !== undefined && ctx.mem.reclone !== undefined)
-    return undefined;
+  const cannotRecover = (ctx.mem.crashRecoveryFailure ?? ctx.mem.walLoss ?? ctx.obs.postgres.lostFiles) !== undefined;
+  if (cannotRecover && ctx.mem.reclone !== undefined) return undefined;
   return (
     giveUpCrashRecovery(ctx) ?? {
       why: 'the former primary was not shut down cleanly; running crash recovery to find the end of its WAL',

@@ -5,6 +5,7 @@ import type { Unfit } from '../../model/memory/server.ts';
 import type { Context, EventDraft, HeldLease, Rule, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { brokenLink } from './broken-link.ts';
+import { lastingLockout } from './locked-out.ts';
 import { stopForCandidate } from './planned-stop.ts';
 import { releaseStep } from '../lease/release.ts';
 import { betterOff, storageBarsStart, unfitOf, walFreeMiB } from './unfit.ts';
@@ -106,9 +107,13 @@ function killBehindBrokenLink(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.paceMs,
   });
   if (mem.yielding?.kind === 'link' && mem.yielding.term === held.term) return kill(mem.yielding.why);
-  const link = brokenLink(ctx);
+  // No successor can be elected without etcd.
+  if (held.failingSinceMs !== undefined) return undefined;
+  const lockout = lastingLockout(ctx);
+  const link = lockout ?? brokenLink(ctx);
   if (link === undefined) return undefined;
-  const problem = REPLICATION_ERRORS.primaryLinkBroken({ standbys: link.standbys.join(', '), member: link.successor });
+  const values = { standbys: link.standbys.join(', '), member: link.successor };
+  const problem = REPLICATION_ERRORS[lockout === undefined ? 'primaryLinkBroken' : 'standbysLockedOut'](values);
   const text = `${ctx.me} is stepping down: ${problem.message}`;
   return {
     ...kill('WAL reaches no standby'),

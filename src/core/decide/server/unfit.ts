@@ -11,7 +11,8 @@ import { isNeverLeader } from '../../model/tags.ts';
 import type { Context } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { jobHas } from '../../model/job-kinds.ts';
-import { failingSessions, mayRefillVolumes, missingVolume } from './own-fitness.ts';
+import { isAdvancing } from './long-work.ts';
+import { failingSessions, lostFilesProblem, mayRefillVolumes, missingVolume } from './own-fitness.ts';
 import { drawbackOf, needsReindex } from '../../model/fitness.ts';
 
 const MIB = 1024 * 1024;
@@ -66,19 +67,26 @@ function servesOthers({ primary, mem, nowMs, config }: Context): boolean {
 
 function serverTrouble(ctx: Context): Unfit | undefined {
   const { postmaster, starting, health } = ctx.obs.postgres;
-  if (postmaster === undefined || starting || jobHas(ctx.obs.job?.job, 'plannedStop')) return undefined;
+  // A server that is shutting down still refuses new connections at once, and its checkpoint shows progress.
+  const isStopping = jobHas(ctx.obs.job?.job, 'plannedStop');
+  if (postmaster === undefined || starting || (isStopping && isAdvancing(ctx))) return undefined;
   const { silentSinceMs, stuckSinceMs } = health.server;
   const { healthTimeoutMs } = ctx.config;
   const lasts = (sinceMs: number | undefined, forMs = healthTimeoutMs): boolean =>
     sinceMs !== undefined && ctx.nowMs - sinceMs > forMs;
-  if (lasts(silentSinceMs, healthTimeoutMs * (servesOthers(ctx) ? LIMITS.patienceWhileServing : 1)))
+  if (lasts(silentSinceMs, healthTimeoutMs * (isStopping || servesOthers(ctx) ? LIMITS.patienceWhileServing : 1)))
     return { kind: 'hung', why: 'PostgreSQL does not respond to new connections' };
-  return lasts(stuckSinceMs) ? { kind: 'hung', why: 'commits are not reaching the WAL' } : undefined;
+  return !isStopping && lasts(stuckSinceMs) ? { kind: 'hung', why: 'commits are not reaching the WAL' } : undefined;
 }
 
-/** This and `sessionTrouble` are published as `failing`, because released agents ignore a kind that they do not know. */
+/** This and the next two are published as `failing`, because released agents ignore a kind that they do not know. */
 function volumeTrouble(ctx: Context): Unfit | undefined {
   const why = missingVolume(ctx);
+  return why === undefined ? undefined : { kind: 'failing', why };
+}
+
+function fileTrouble(ctx: Context): Unfit | undefined {
+  const why = lostFilesProblem(ctx)?.message;
   return why === undefined ? undefined : { kind: 'failing', why };
 }
 
@@ -100,7 +108,11 @@ export function rejectedAgent({ obs, mem, nowMs, config, mayWrite }: Context): U
 /** The worst storage or server problem that has lasted longer than `health_timeout`. */
 export function unfitOf(ctx: Context): Unfit | undefined {
   return (
-    storageTrouble(ctx, ctx.config.healthTimeoutMs) ?? serverTrouble(ctx) ?? volumeTrouble(ctx) ?? sessionTrouble(ctx)
+    storageTrouble(ctx, ctx.config.healthTimeoutMs) ??
+    serverTrouble(ctx) ??
+    fileTrouble(ctx) ??
+    volumeTrouble(ctx) ??
+    sessionTrouble(ctx)
   );
 }
 
@@ -153,7 +165,7 @@ function isFreeOf({ held, mem, obs }: Context, { check }: Unfit, { data: { korna
 }
 
 function couldLead(ctx: Context, view: ClusterView, { name, data }: Member): boolean {
-  if (name === ctx.me || data.state !== 'running' || data.role === 'primary') return false;
+  if (name === ctx.me || data.state !== 'running' || ['primary', 'uninitialized'].includes(data.role)) return false;
   if (isNeverLeader(data.tags) || needsReindex(data) || data.kornak?.unfit !== undefined) return false;
   if (unionOf(view).length > 0 || streamsClosely(ctx, view, name)) return true;
   return isWithinLag(ctx, view, { timeline: data.timeline, lsn: data.xlogLocation });

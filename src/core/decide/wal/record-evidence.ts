@@ -3,7 +3,7 @@ import type { Context } from '../context.ts';
 import type { ClusterView, WalEvidence } from '../../model/cluster.ts';
 import { comparePositions, LSN_ZERO, type WalPosition } from '../../model/lsn.ts';
 import { confirmedPosition, highest, isRecordEnd, missedPosition } from '../../election/wal-evidence.ts';
-import { forcedCandidate } from './wal-state.ts';
+import { forcedCandidate, isStuckAtLostFiles } from './wal-state.ts';
 import { positionOf } from '../failover/vacant.ts';
 import { parseSyncNames } from '../../sync/sync-names.ts';
 import { containsName } from '../../election/union.ts';
@@ -29,8 +29,10 @@ export function confirmedNow({ primary, me }: Context, view: ClusterView): WalPo
 }
 
 /** For the term record of an election's winner. */
-export function evidenceOfWinner({ standby, config, mem, me }: Context, view: ClusterView): WalEvidence | undefined {
-  if (standby === undefined || config.standbyCluster !== undefined || forcedCandidate(view) === me) return undefined;
+export function evidenceOfWinner(ctx: Context, view: ClusterView): WalEvidence | undefined {
+  const { standby, config, mem, me } = ctx;
+  if (standby === undefined || config.standbyCluster !== undefined) return undefined;
+  if (forcedCandidate(view) === me || isStuckAtLostFiles(ctx, view)) return undefined;
   const position = positionOf(standby);
   const confirmed = confirmedPosition(view);
   return {

@@ -17,6 +17,7 @@ import { withdraw } from '../replica/rules-replica.ts';
 import type { PeerAnswer } from '../../model/observation.ts';
 import { probedPosition } from '../../election/contenders.ts';
 import { handOverUnchecked, synchronousVoters } from './unchecked-wal.ts';
+import { lostFilesProblem } from '../server/own-fitness.ts';
 import { type LaterRules, nextJob } from '../next-job.ts';
 
 function recovers(job: Job | undefined): boolean {
@@ -93,24 +94,32 @@ function resign(ctx: Context): Ruling | undefined {
   };
 }
 
+/** Why the data must not be started: it lacks WAL or files that it once had. */
+function dataLoss(ctx: Context): Problem | undefined {
+  if (ctx.mem.walLoss !== undefined) return lossProblem(ctx.mem.walLoss);
+  return controlOf(ctx) && lostFilesProblem(ctx);
+}
+
 /** Its pages may be newer than its WAL. pg_rewind finds changed pages only through the WAL, so it would miss them. */
-function replaceData({ mem, leader, me, paused }: Context): Ruling | undefined {
-  if (mem.walLoss === undefined || mem.reclone !== undefined || paused) return undefined;
+function replaceData(ctx: Context): Ruling | undefined {
+  const { mem, leader, me, paused } = ctx;
+  const problem = dataLoss(ctx);
+  if (problem === undefined || mem.reclone !== undefined || paused) return undefined;
   if (leader === undefined || leader.name === me) return undefined;
-  const problem = lossProblem(mem.walLoss);
   const reclone = { cause: 'broken', why: problem.message, fromLeader: false } as const;
   return { ...asError(problem), memory: { reclone, recorded: undefined }, wakeInMs: 0 };
 }
 
 /** While the server stays down, pg_control lets a restarted agent find the same proof. A manual failover may need its vote. */
 function stayDown(ctx: Context, laterRules: LaterRules): Ruling | undefined {
-  const { mem, held, view } = ctx;
-  if (mem.walLoss === undefined || controlOf(ctx) === undefined) return undefined;
+  const { held, view } = ctx;
+  const problem = dataLoss(ctx);
+  if (problem === undefined || controlOf(ctx) === undefined) return undefined;
   const job = nextJob(ctx, laterRules);
   if (!recovers(job)) return undefined;
   const isWaitOver = held !== undefined || forcedCandidate(view) !== undefined || lossWaitMs(ctx) === 0;
   if (isWaitOver && job?.kind === 'startStandby' && job.follow === undefined) return undefined;
-  return { ...asError(lossProblem(mem.walLoss)), wakeInMs: LIMITS.primaryQuietMs };
+  return { ...asError(problem), wakeInMs: LIMITS.primaryQuietMs };
 }
 
 /**
@@ -146,8 +155,8 @@ export function lostWalRules(rulesAfter: (id: Rule['id']) => readonly Rule[]): r
   return [
     { id: 'K10', title: 'keep the data of a standby that is ahead of its primary', match: keepAhead },
     { id: 'K20', title: 'release the leader lock of a primary that lost WAL', match: resign },
-    { id: 'K30', title: 'reinitialize a former primary that lost WAL', match: replaceData },
-    { id: 'K40', title: 'do not start a former primary that lost WAL', match: (ctx) => stayDown(ctx, later) },
+    { id: 'K30', title: 'reinitialize a member that lost WAL or files', match: replaceData },
+    { id: 'K40', title: 'do not start a member that lost WAL or files', match: (ctx) => stayDown(ctx, later) },
     { id: 'K50', title: "check a crashed primary's WAL before recovery", match: (ctx) => checkWal(ctx, later) },
     { id: 'K55', title: 'hand over to a synchronous standby if the WAL cannot be checked', match: handOverUnchecked },
     {

@@ -10,6 +10,7 @@ import { holdsEverything } from '../../election/remembered.ts';
 import { confirmedPosition, highest, lacksRecord } from '../../election/wal-evidence.ts';
 import { positionOf } from '../failover/vacant.ts';
 import { predatesRestore } from '../../model/restore.ts';
+import { hasLostFiles } from '../../model/fitness.ts';
 import { slotNameOf } from '../../layout/slot-name.ts';
 
 /** The candidate of a manual failover, with which an operator accepts data loss. */
@@ -62,6 +63,12 @@ export function shortfallOf(ctx: Context, view: ClusterView, standby: StandbySta
 /** Replay can also seem to have given up for a moment after the WAL receiver exits. */
 export function isWalUnreadable({ standby, mem, nowMs }: Context): boolean {
   return standby?.hasUnreadableWal === true && nowMs - (mem.unreadableSinceMs ?? nowMs) >= LIMITS.voteWaitMs;
+}
+
+/** The last leader lost its files, and may have sent garbage from then on. No member will ever read beyond that point. */
+export function isStuckAtLostFiles(ctx: Context, view: ClusterView): boolean {
+  const last = view.members.find(({ name }) => name === view.term.value?.name);
+  return isWalUnreadable(ctx) && last?.name !== ctx.me && hasLostFiles(last?.data);
 }
 
 /** In a standby cluster, the remote cluster's history always wins. */

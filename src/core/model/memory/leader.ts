@@ -14,6 +14,14 @@ export interface Isolation {
   readonly confirmed: bigint;
 }
 
+/** A term that is being ended because PostgreSQL is unfit to lead, or its standbys cannot get its WAL (`link`). */
+export interface Yielding {
+  readonly kind: Unfit['kind'] | 'link';
+  readonly why: string;
+  readonly term: number;
+  readonly hasLostFiles?: true;
+}
+
 /** This member's own terms as leader. */
 export interface LeaderMemory {
   /** The term in which this agent promoted PostgreSQL or started it as primary. */
@@ -38,8 +46,9 @@ export interface LeaderMemory {
   readonly watchdogFailed: boolean;
   readonly voters: Voters;
   readonly isolation: Isolation | undefined;
-  /** The term that is being ended because PostgreSQL is unfit to lead, or its network link is broken. */
-  readonly yielding: { readonly kind: Unfit['kind'] | 'link'; readonly why: string; readonly term: number } | undefined;
+  readonly yielding: Yielding | undefined;
+  /** Since when this primary has refused the logins of all its standbys. */
+  readonly lockedOutMs: number | undefined;
   /** After a failed switchover for lack of disk space: the earliest time for the next try. */
   readonly handOverAgainMs: number;
   /** The term that this member gave up because its PostgreSQL could not serve. */
@@ -66,6 +75,7 @@ export const INITIAL_LEADER_MEMORY: LeaderMemory = {
   voters: { quorum: 0, members: [] },
   isolation: undefined,
   yielding: undefined,
+  lockedOutMs: undefined,
   handOverAgainMs: 0,
   resignedTerm: undefined,
   releaseReported: undefined,

@@ -2,6 +2,13 @@ import type { Problem } from '../../../errors/problem.ts';
 import type { Detour, Healing, Reclone, Recorded } from '../healing.ts';
 import type { Lsn } from '../lsn.ts';
 
+/** A running standby has asked for its turn to be cloned. */
+export interface CloneTurn {
+  readonly askedMs: number;
+  /** The member that goes first, and its last sign of progress. */
+  readonly first: { readonly name: string; readonly state: string; readonly advancedMs: number } | undefined;
+}
+
 /** Creating and repairing the data directory: bootstrap, clone, crash recovery and rewind. */
 export interface RepairMemory {
   /** The id of a running `kornakctl bootstrap` request, which is answered when the bootstrap ends. */
@@ -25,6 +32,7 @@ export interface RepairMemory {
   /** The repair in progress; undefined if this member is replicating or is the leader. */
   readonly healing: Healing | undefined;
   readonly reclone: Reclone | undefined;
+  readonly cloneTurn: CloneTurn | undefined;
   /** The replay position at which PostgreSQL was last restarted to fetch damaged WAL again. */
   readonly refetchedLsn: Lsn | undefined;
   /** Since this member last streamed, PostgreSQL has been restarted to load its WAL receiver. */
@@ -49,6 +57,7 @@ export const INITIAL_REPAIR_MEMORY: RepairMemory = {
   cloneWantedMs: undefined,
   healing: undefined,
   reclone: undefined,
+  cloneTurn: undefined,
   refetchedLsn: undefined,
   restartedForLibrary: false,
   detour: undefined,

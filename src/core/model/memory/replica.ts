@@ -1,9 +1,12 @@
+import type { Member } from '../cluster.ts';
 import type { Lsn } from '../lsn.ts';
 
 /** Streaming from the leader or, in a standby cluster, from the remote cluster. */
 export interface ReplicaMemory {
   /** The upstream with which this agent last started the standby; undefined: none, or an earlier agent started it. */
   readonly startedFollowing: string | undefined;
+  /** Another member's key as last seen while it held the leader lock. */
+  readonly leaderSeen: { readonly term: number; readonly member: Member } | undefined;
   /** This agent stopped the WAL receiver, and the configuration files have named no upstream since. */
   readonly isCutOff: boolean;
   /** This agent has seen its standby stream, which proves that a leader was alive. */
@@ -28,6 +31,7 @@ export interface ReplicaMemory {
 
 export const INITIAL_REPLICA_MEMORY: ReplicaMemory = {
   startedFollowing: undefined,
+  leaderSeen: undefined,
   isCutOff: false,
   hasStreamed: false,
   received: undefined,

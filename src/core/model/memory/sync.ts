@@ -86,6 +86,8 @@ export interface SyncMemory {
   readonly lagWatch: LagWatch;
   /** Since when a primary that cannot be queried has had too few streaming standbys in /sync. */
   readonly votersMissedMs: number | undefined;
+  /** The sum of those standbys' replay positions, and since when it has been the same. */
+  readonly votersReplay: { readonly sum: bigint; readonly sinceMs: number } | undefined;
   /** The standbys in /sync that are known to vote, which Patroni members do not. */
   readonly votingStandbys: readonly string[];
 }
@@ -99,5 +101,6 @@ export const INITIAL_SYNC_MEMORY: SyncMemory = {
   syncWatch: { stalls: new Map(), strictHeld: false, leaving: undefined },
   lagWatch: NO_LAG,
   votersMissedMs: undefined,
+  votersReplay: undefined,
   votingStandbys: [],
 };

@@ -13,6 +13,8 @@ import { keptFrom, unfinishedFrom } from './unfinished-mark.ts';
 import { endBeforeSwitch, previousRecord, recordEnd } from '../formats/wal-segments.ts';
 import { exists } from '../../../system/write-file.ts';
 
+/** While the server is running, pg_control is reread only this often. */
+export const CONTROL_FRESH_MS = 5_000;
 const FILE_CLOCK_TICK_MS = 50;
 const ENTRIES_SHOWN = 5;
 

@@ -10,16 +10,20 @@ import { killServer } from '../../access/processes/kill-server.ts';
 
 const SIGNAL_MS = 500;
 
-/** Kills the server, and leaves standby.signal. That write goes through `writes`, because the disk may hang. */
+/**
+ * Kills the server, and leaves standby.signal. That write goes through `writes`, because the disk may hang. Without `writes` there is
+ * none, for a directory that someone else is emptying or filling.
+ */
 export async function fenceServer(
   options: PostgresOptions,
   postmaster: PostmasterId | undefined,
-  writes: OneAtATime,
+  writes: OneAtATime | undefined,
   deadline: Deadline,
 ): Promise<void> {
   const { dataDir, clock } = options;
   if (!(await killServer(dataDir, postmaster, deadline)))
     throw new JobFailure(POSTGRES_ERRORS.survivesKill({ dataDir }));
+  if (writes === undefined) return;
   const leaveSignal = async (): Promise<void> => {
     if (await exists(`${dataDir}/global/pg_control`)) await putStandbySignal(options);
   };

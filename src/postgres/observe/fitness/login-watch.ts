@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { LoginTarget, RefusedLogin } from '../../../core/model/fitness.ts';
+import { type LoginTarget, type RefusedLogin, streamRefusal } from '../../../core/model/fitness.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { tryLogin } from './try-login.ts';
@@ -8,6 +8,10 @@ const EVERY_MS = 60_000;
 /** The pause after the agent's start, and after a refusal. */
 const SOON_MS = 10_000;
 const ANSWER_MS = 2_000;
+/** The pause while a standby does not stream. Most reconnect sooner, and so cost no login. */
+const URGENT_MS = 500;
+/** The most tries at that pace, because a refusal that lasts needs no more. */
+const URGENT_TRIES = 4;
 
 /** Tries the replication and rewind logins, because an open stream outlives the password or the rule that admitted it. */
 export class LoginWatch {
@@ -17,6 +21,8 @@ export class LoginWatch {
   #suspected: readonly RefusedLogin[] = [];
   #refused: readonly RefusedLogin[] = [];
   #dueMs: number;
+  #unreached: string | undefined;
+  #urgent = { triesLeft: 0, dueMs: Infinity };
 
   constructor(options: PostgresOptions, onChange: () => void) {
     this.#options = options;
@@ -28,13 +34,26 @@ export class LoginWatch {
     return this.#refused;
   }
 
-  consider(targets: () => readonly LoginTarget[]): void {
+  consider(targets: () => readonly LoginTarget[], unreached?: string): void {
     const nowMs = this.#options.clock.bootMs();
-    if (nowMs < this.#dueMs) return;
+    if (unreached !== this.#unreached)
+      this.#urgent = { triesLeft: unreached === undefined ? 0 : URGENT_TRIES, dueMs: nowMs + URGENT_MS };
+    this.#unreached = unreached;
+    const isUrgent = this.#urgent.triesLeft > 0 && nowMs >= this.#urgent.dueMs;
+    if (!isUrgent && nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + EVERY_MS;
     const wanted = targets();
     this.#suspected = this.#suspected.filter((login) => isAmong(wanted, login));
-    void this.tryNow(wanted);
+    if (isUrgent && unreached !== undefined) void this.#tryUrgently(wanted, unreached);
+    else void this.tryNow(wanted);
+  }
+
+  /** Repeats the try only if `server` refuses it. */
+  async #tryUrgently(targets: readonly LoginTarget[], server: string): Promise<void> {
+    const urgent = { triesLeft: this.#urgent.triesLeft - 1, dueMs: Infinity };
+    this.#urgent = urgent;
+    const refused = await this.tryNow(targets);
+    if (streamRefusal(refused, server) !== undefined) urgent.dueMs = this.#options.clock.bootMs();
   }
 
   /** Returns the logins that were refused just now. Never rejects. */

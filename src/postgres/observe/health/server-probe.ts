@@ -40,6 +40,9 @@ const COMMIT = `SET synchronous_commit = 'local'; SELECT pg_logical_emit_message
 
 type Cause = Pick<SessionFault, 'why' | 'isInherited'>;
 
+/** Further work for a connection that has just answered. It must not reject. */
+type Follower = (connection: Sql, postmaster: PostmasterId, deadline: Deadline) => Promise<void>;
+
 function keyOf(postmaster: PostmasterId | undefined): string | undefined {
   return postmaster && `${postmaster.pid} ${postmaster.startTicks}`;
 }
@@ -52,6 +55,7 @@ export class ServerProbe {
   readonly #place: SqlPlace;
   readonly #postmaster: () => PostmasterId | undefined;
   readonly #standing: ((postmaster: PostmasterId) => Sql) | undefined;
+  #follower: Follower | undefined;
   #cancelTimer: CancelTimer | undefined;
   #server: string | undefined;
   #sentMs: number | undefined;
@@ -100,6 +104,10 @@ export class ServerProbe {
     this.#countsLocks = isOn;
   }
 
+  follow(follower: Follower): void {
+    this.#follower = follower;
+  }
+
   close(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
@@ -133,10 +141,13 @@ export class ServerProbe {
       const { row, freeAtLsn } = await withConnection(place, 'probe', deadline, async (connection) => {
         assertServedBy(connection, postmaster);
         this.#majorVersion = connection.majorVersion;
-        return {
+        const answer = {
           row: (await connection.query(PROBE_QUERY, deadline))[0] ?? {},
           freeAtLsn: this.#countsLocks ? await lsnWithLockRoom(connection, deadline) : undefined,
         };
+        this.#sentMs = undefined;
+        await this.#follower?.(connection, postmaster, deadline);
+        return answer;
       });
       const { stuckSinceMs } = this.#health;
       this.#health = { ...NO_SERVER_HEALTH, stuckSinceMs, freeAtLsn, answeredMs: this.#clock.bootMs() };

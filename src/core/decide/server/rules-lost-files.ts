@@ -1,0 +1,44 @@
+// A server whose files are deleted or replaced keeps running on the ones that it has open (docs/adr/0072-lost-files.md).
+import type { Memory } from '../../model/memory.ts';
+import type { Context, Rule, Ruling } from '../context.ts';
+import { isFailoverPossible } from '../failover/failover-possible.ts';
+import { LIMITS } from '../limits.ts';
+import { asDebug } from '../problem-ruling.ts';
+import { lostFilesProblem } from './own-fitness.ts';
+
+/** Without a successor, the open files of a primary may be the only copy of its data. Replaced files are damaged by every write. */
+function mayKeepRunning(ctx: Context): boolean {
+  const { postmaster, lostFiles } = ctx.obs.postgres;
+  return (
+    postmaster !== undefined && ctx.held !== undefined && lostFiles?.isReplaced === false && !isFailoverPossible(ctx)
+  );
+}
+
+/** The memory that makes a leader resign. H30 then releases its lock. */
+function resignation({ held, mem }: Context, why: string): Partial<Memory> | undefined {
+  if (held === undefined || mem.yielding?.hasLostFiles === true) return undefined;
+  return { yielding: { kind: 'failing', why, term: held.term, hasLostFiles: true }, switchover: undefined };
+}
+
+/** A shutdown checkpoint would be written to the wrong files, so the server is killed. */
+function killServer(ctx: Context): Ruling | undefined {
+  const { mem, obs, nowMs } = ctx;
+  const problem = lostFilesProblem(ctx);
+  if (problem === undefined || ctx.paused || mayKeepRunning(ctx)) return undefined;
+  const why = problem.message;
+  const memory = resignation(ctx, why);
+  const event = { kind: 'member.unfit', text: `${ctx.me}: ${why}`, level: 'ERROR', problem } as const;
+  // The kill is repeated until the server is gone, but reported only once.
+  const ruling = { ...asDebug(problem), events: mem.fencingSinceMs === undefined ? [event] : [] };
+  if (obs.postgres.postmaster === undefined) return memory && { ...ruling, memory, wakeInMs: 0 };
+  return {
+    ...ruling,
+    steps: [{ kind: 'fence', why }],
+    memory: { ...memory, fencingSinceMs: mem.fencingSinceMs ?? nowMs },
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+export const LOST_FILES_RULES: readonly Rule[] = [
+  { id: 'H15', title: 'kill a server whose files were deleted or replaced', match: killServer },
+];

@@ -1,0 +1,176 @@
+// Notices that files are deleted or replaced under the running server (docs/adr/0072-lost-files.md).
+import { type FSWatcher, watch } from 'node:fs';
+import { basename, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { ControlData, LocalPostgres, LostFiles, PostmasterId } from '../../../core/model/local-postgres.ts';
+import type { Job, JobOutcome } from '../../../core/model/job.ts';
+import { jobHas } from '../../../core/model/job-kinds.ts';
+import type { Deadline } from '../../../system/deadline.ts';
+import { isRejection } from '../../access/sql/session-fault.ts';
+import type { Sql } from '../../access/sql/sql-connection.ts';
+import { known } from '../../../core/model/seen.ts';
+import { isSameProcess } from '../../../system/process-table.ts';
+import { reasonOf } from '../../access/base/job-failure.ts';
+import type { PostgresOptions } from '../../access/base/options.ts';
+import { CONTROL_FRESH_MS } from '../../access/data/data-directory.ts';
+import { isPauseNoted } from '../../access/data/pause-note.ts';
+import { pidFrom } from '../../access/processes/find-postmaster.ts';
+import { ESSENTIAL_ENTRIES } from '../../disk/look.ts';
+import type { DirectoryFacts } from '../../disk/protocol.ts';
+import { DatabaseFiles } from './database-files.ts';
+import { isSameFile, lostBetween, overwrittenBetween } from './lost-files.ts';
+import { type LostFilesRecord, readLostFiles, saveLostFiles } from './lost-files-record.ts';
+
+const ACTIONS = {
+  databases: 'check the directories of the databases',
+  read: 'read the record of lost files',
+  write: 'record that PostgreSQL has lost files',
+  watch: 'watch the data directory, so deleted files are noticed up to a cycle later',
+} as const;
+
+/** A server that has answered the agent, and its directory at that time. */
+interface Watched {
+  readonly postmaster: PostmasterId;
+  readonly facts: DirectoryFacts;
+  readonly watchers: readonly FSWatcher[];
+  /** A job is stopping it, and whoever asked for that may exchange the directory as soon as it has exited. */
+  isStopping: boolean;
+  primarySinceMs?: number;
+  control?: ControlData;
+}
+
+export class LostFilesWatch {
+  readonly #options: PostgresOptions;
+  readonly #onChange: (what: string) => void;
+  #watched: Watched | undefined;
+  #facts: DirectoryFacts | undefined;
+  #record: LostFilesRecord | undefined;
+  readonly #databases = new DatabaseFiles();
+  #isLoaded = false;
+  #isStopping = false;
+  #warned: string | undefined;
+  #saved: Promise<void> = Promise.resolve();
+
+  constructor(options: PostgresOptions, onChange: (what: string) => void) {
+    this.#options = options;
+    this.#onChange = onChange;
+  }
+
+  get found(): LostFiles | undefined {
+    return this.#record && { detail: this.#record.detail, isReplaced: this.#record.isReplaced };
+  }
+
+  /** Reads the record of an earlier agent. Call it before the first look. */
+  async load(): Promise<void> {
+    if (this.#isLoaded) return;
+    this.#isLoaded = true;
+    this.#record = await readLostFiles(this.#options).catch((error: unknown) => this.#warn('read', error));
+  }
+
+  /** Takes each look at the directory, and the postmaster that was running after it. */
+  noteLook(facts: DirectoryFacts, postmaster: PostmasterId | undefined): void {
+    this.#facts = facts;
+    this.#review(facts, postmaster);
+    const watched = this.#watched;
+    if (watched === undefined) return;
+    const isRunning = isSameProcess(watched.postmaster, postmaster);
+    // The loss can crash the server before the agent looks. In maintenance mode, an operator may have stopped it first.
+    const hasJustCrashed = postmaster === undefined && !watched.isStopping && !isPauseNoted(this.#options);
+    if (isRunning || hasJustCrashed) this.#report(watched.postmaster, lostBetween(watched.facts, facts));
+    if (!isRunning) this.close();
+  }
+
+  /** Takes each observation. A server is watched from its first answer on. */
+  consider({ data, postmaster, sql }: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>): void {
+    const [status, isStopping] = [known(sql), this.#isStopping];
+    if (postmaster === undefined || status === undefined || this.#facts?.controlFile === undefined) return;
+    // A slow disk can leave the last look older than this server, and even than its data.
+    if (this.#watched === undefined && pidFrom(this.#facts.pidFile) !== postmaster.pid) return;
+    this.#watched ??= { postmaster, facts: this.#facts, watchers: this.#watchEntries(), isStopping };
+    this.#watched.isStopping = isStopping;
+    if (status.kind === 'primary' && data.kind === 'cluster') this.#compareControl(this.#watched, data.control);
+  }
+
+  beginJob(job: Job): void {
+    this.#isStopping = jobHas(job, 'serverDown');
+    if (this.#watched !== undefined) this.#watched.isStopping ||= this.#isStopping;
+  }
+
+  endJob(job: Job, outcome: JobOutcome): void {
+    this.#isStopping = false;
+    if (outcome.kind !== 'done' || !jobHas(job, 'replacesData')) return;
+    this.#databases.forget();
+    this.#keep(undefined);
+  }
+
+  /** Takes a connection that has just answered. A lost connection or a timeout is for the health checks to report. */
+  readonly checkDatabases = async (sql: Sql, postmaster: PostmasterId, deadline: Deadline): Promise<void> => {
+    try {
+      this.#report(postmaster, await this.#databases.check(sql, deadline));
+    } catch (error) {
+      if (isRejection(error)) this.#warn('databases', error);
+    }
+  };
+
+  close(): void {
+    for (const watcher of this.#watched?.watchers ?? []) watcher.close();
+    this.#watched = undefined;
+  }
+
+  /** Takes a finding about a running server. The first one is kept, unless a later one shows a replacement. */
+  #report(postmaster: PostmasterId, lost: LostFiles | undefined): void {
+    if (lost === undefined || (this.#record !== undefined && (this.#record.isReplaced || !lost.isReplaced))) return;
+    this.#keep({ ...lost, postmaster, controlFile: this.#facts?.controlFile });
+    this.#onChange('the running server has lost files');
+  }
+
+  /** The record describes the directory that the server left. It ends if that is replaced or moved back, or someone starts it. */
+  #review({ controlFile }: DirectoryFacts, postmaster: PostmasterId | undefined): void {
+    const record = this.#record;
+    if (record === undefined) return;
+    const isSame = isSameFile(record.controlFile, controlFile);
+    if (isSameProcess(record.postmaster, postmaster)) this.#keep(isSame ? record : { ...record, controlFile });
+    else if (postmaster !== undefined) this.#keep(undefined);
+    else if (!isSame) this.#keep(this.#watched === undefined ? undefined : { ...record, controlFile });
+  }
+
+  /** A cached pg_control can be from before the server's start, when a backup's checkpoint may still go back. */
+  #compareControl(watched: Watched, control: ControlData): void {
+    const nowMs = this.#options.clock.bootMs();
+    watched.primarySinceMs ??= nowMs;
+    if (nowMs - watched.primarySinceMs <= CONTROL_FRESH_MS) return;
+    this.#report(watched.postmaster, watched.control && overwrittenBetween(watched.control, control));
+    watched.control = control;
+  }
+
+  /** Every commit between a replacement and the kill can be lost, so a deletion starts the next cycle at once. */
+  #watchEntries(): readonly FSWatcher[] {
+    const { dataDir } = this.#options;
+    const names = new Set([...ESSENTIAL_ENTRIES, 'pg_control', basename(dataDir)]);
+    const onEvent = (kind: string, name: string | null): void => {
+      if (kind === 'rename' && names.has(name ?? '')) this.#onChange('an entry of the data directory changed');
+    };
+    return [dataDir, join(dataDir, 'global')].flatMap((path) => {
+      try {
+        return watch(path, { persistent: false }, onEvent).on('error', (error) => this.#warn('watch', error));
+      } catch (error) {
+        return this.#warn('watch', error) ?? [];
+      }
+    });
+  }
+
+  /** The write runs in the background, because a hung disk must not delay the kill. */
+  #keep(record: LostFilesRecord | undefined): void {
+    if (isDeepStrictEqual(record, this.#record)) return;
+    this.#record = record;
+    const save = (): Promise<void> => saveLostFiles(this.#options, this.#record);
+    this.#saved = this.#saved.then(save).catch((error: unknown) => this.#warn('write', error));
+  }
+
+  #warn(action: keyof typeof ACTIONS, error: unknown): undefined {
+    const text = `could not ${ACTIONS[action]}: ${reasonOf(error)}`;
+    if (text !== this.#warned) this.#options.note?.(text, 'WARNING');
+    this.#warned = text;
+    return undefined;
+  }
+}
