@@ -54,6 +54,10 @@ function printSummary(summary, seconds) {
       .map((pair) => pair.join(' '))
       .join(', ')}`,
   );
+  const { outcomes, longestOutageMs } = summary.survival;
+  const ends = Object.entries(outcomes).map((pair) => pair.join(' '));
+  if (ends.length > 0)
+    console.log(`bad machine: ${ends.join(', ')}; longest outage ${(longestOutageMs / 1000).toFixed(1)} s`);
   console.log(`per run: ${figures.join(', ')}`);
   console.log(`${summary.runs} runs, ${summary.violations.length} violations, ${seconds.toFixed(1)} s`);
 }

@@ -1,3 +1,4 @@
+import { refusesLogins } from './database/disk.ts';
 import type { WalEnd } from './database/wal.ts';
 import type { PgHost, PgServer, PgWorld } from './database/world.ts';
 
@@ -20,6 +21,7 @@ export class Client {
   private readonly behavior: ClientBehavior;
   private readonly leader: () => string | undefined;
   private at: PgHost | undefined;
+  private session: PgServer | undefined;
   private request = 0;
 
   constructor(world: PgWorld, behavior: ClientBehavior, leader: () => string | undefined) {
@@ -55,8 +57,15 @@ export class Client {
     // An existing session survives its postmaster, but a new connection needs the postmaster.
     const server = this.behavior.readsTopology ? host.server : (host.server ?? host.orphans);
     if (this.behavior.readsTopology && server?.unresponsiveSinceMs !== undefined) return;
-    if (server === undefined) this.refused(host, request);
+    if (server === undefined || !this.isAdmitted(server)) this.refused(host, request);
     else server.process.run(() => this.commit(server, request));
+  }
+
+  /** An open session outlives the rule in pg_hba.conf that admitted it. */
+  private isAdmitted(server: PgServer): boolean {
+    if (!refusesLogins(server.host.disk)) this.session = this.behavior.readsTopology ? undefined : server;
+    else if (this.session !== server) return false;
+    return true;
   }
 
   private commit(server: PgServer, request: number): void {

@@ -1,6 +1,6 @@
 import type { CrossSitePolicy } from '../src/core/model/sites.ts';
 import type { WatchdogMode } from '../src/core/model/watchdog.ts';
-import type { FaultKind } from './fault/kinds.ts';
+import type { FaultKind, LastingFault } from './fault/kinds.ts';
 import type { PgBehavior } from './database/world.ts';
 
 export type Disturbance =
@@ -97,6 +97,18 @@ export const MISHAPS = [
 
 export type Mishap = (typeof MISHAPS)[number];
 
+/** What is not given here is drawn from the seed. */
+export interface BadMachine {
+  readonly role?: 'primary' | 'voter' | 'spare';
+  readonly faults?: readonly LastingFault[];
+  /** How long the healthy standbys take to replay the WAL that they have at the first fault. */
+  readonly backlogMs?: number;
+  /** The primary has removed WAL that both standbys need, and there is no archive. */
+  readonly lacksWal?: boolean;
+  /** The faults are no reason for a change of leader. */
+  readonly keepsPrimary?: true;
+}
+
 export interface SiteOptions {
   /** The site of each member. */
   readonly members: Readonly<Record<string, string | undefined>>;
@@ -157,6 +169,8 @@ export interface Options {
   readonly plannedWork?: PlannedWork;
   /** Happens once, and is checked by invariant I12. */
   readonly libraryChange?: LibraryChange;
+  /** One machine gets faults that are never repaired, which is checked by A12. They replace all other faults. */
+  readonly badMachine?: BadMachine;
   /** Happens once. */
   readonly electionRace?: ElectionRace;
 

@@ -28,6 +28,8 @@ import { disturbances } from './fault/disturbances.ts';
 import { damagedPages } from './fault/damaged-pages.ts';
 import { damagedWal, withDamagedWal } from './fault/damaged-wal.ts';
 import { machinePauses } from './fault/machine-pauses.ts';
+import { breakOneMachine, FIRST_SEED_WITH_BAD_MACHINE, withBadMachine } from './fault/bad-machine.ts';
+import type { Survival } from './check/survival-check.ts';
 import { arrangeMishap } from './fault/mishaps.ts';
 
 /** How often the cluster's health is checked after the faults. */
@@ -66,6 +68,8 @@ export interface RunResult {
   readonly simulatedMs: number;
   readonly events: number;
   readonly trace: readonly string[];
+  /** Only in a run with a bad machine. */
+  readonly survival?: Survival;
 }
 
 /** Calls back once the microtask queue is empty, which only the host of the simulation can detect exactly. */
@@ -90,16 +94,35 @@ export interface RunRequest {
   readonly atRest?: AtRest;
 }
 
-/** Creates a cluster, injects faults, repairs them and returns the result. The same seed gives the same run. */
+/** Creates a cluster, injects faults, repairs them unless they are to last, and returns the result. The same seed gives the same run. */
 export async function simulate(request: RunRequest): Promise<RunResult> {
   const { mutant } = request;
   const options = optionsFor(request);
   const present = request.isControl === true ? undefined : mutant;
   const cluster = new Cluster(options, { isTraced: request.isTraced === true, mutant: present });
   cluster.trace.note('RUN', () => JSON.stringify({ ...options, faults: [...options.faults] }));
+  const events = {
+    count: 0,
+    atRest: request.atRest ?? ((goOnNow) => void cluster.settler.settle().then(goOnNow)),
+  } satisfies Events;
   const injector = new Injector(cluster, new Chance(options.seed ^ 0x6a09e667));
+  const { badMachine } = options;
+  if (badMachine === undefined) return injectAndRepair(cluster, injector, request, events);
+  const survival = breakOneMachine(cluster, new Chance(options.seed ^ 0x80deb1fe), badMachine);
+  while (!survival.isOver()) await advance(cluster, cluster.agenda.nowMs + POLL_MS, events);
+  const end = { healedAtMs: cluster.agenda.nowMs, events: events.count, standstills: new Map() };
+  return { ...resultOf(cluster, injector, end), survival: survival.result };
+}
+
+async function injectAndRepair(
+  cluster: Cluster,
+  injector: Injector,
+  request: RunRequest,
+  events: Events,
+): Promise<RunResult> {
+  const { options } = cluster;
   // A mutant must be caught by its own faults alone.
-  const isMixed = mutant === undefined && options.walDamage === undefined;
+  const isMixed = request.mutant === undefined && options.walDamage === undefined;
   const rare = isMixed ? new RareFaults(cluster, new Chance(options.seed ^ 0x3c6ef372)) : undefined;
   const standbyPeriods = isMixed ? new StandbyPeriods(cluster, new Chance(options.seed ^ 0x27d4eb2f)) : undefined;
   const pauses = new ProgramPauses(cluster, new Chance(options.seed ^ 0x165667b1));
@@ -120,10 +143,6 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
   shareFault(cluster);
   arrangeMishap(cluster);
   raceElection(cluster);
-  const events = {
-    count: 0,
-    atRest: request.atRest ?? ((goOnNow) => void cluster.settler.settle().then(goOnNow)),
-  } satisfies Events;
   await advance(cluster, Math.min(options.faultyMs, request.faultyMsMax ?? Infinity), events);
   for (const faults of [
     rare,
@@ -150,6 +169,7 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
 function optionsFor({ seed, isSoak, mutant }: RunRequest): Options {
   const chosen = isSoak === true ? soakOptionsOf(optionsOf(seed)) : optionsOf(seed);
   if (mutant !== undefined) return mutant.options?.(chosen) ?? chosen;
+  if (seed >= FIRST_SEED_WITH_BAD_MACHINE) return withBadMachine(chosen);
   const placed = withGrayLinks(seed >= FIRST_SEED_WITH_SITES ? withSites(chosen) : chosen);
   // One seed of nineteen has damaged WAL instead of the other faults.
   if (seed % 19 === 12) return withDefaultLease(withDamagedWal(chosen));

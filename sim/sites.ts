@@ -4,7 +4,7 @@ import type { Options } from './options.ts';
 import { MEMBER_NAMES } from './swarm-slots.ts';
 import { Chance } from './time/chance.ts';
 
-/** This seed and all later ones have sites. */
+/** The million seeds from this one on have sites. */
 export const FIRST_SEED_WITH_SITES = 1_000_000;
 
 /** Gives the members these sites, in order. */

@@ -21,6 +21,8 @@ export interface Summary {
     >
   >;
   readonly faults: Readonly<Record<string, number>>;
+  /** Of the runs with a bad machine: how many ended in each way, and the longest wait for a commit that no exception covers. */
+  readonly survival: { readonly outcomes: Readonly<Record<string, number>>; readonly longestOutageMs: number };
   /** Counts by the combination of processes that were paused together on one machine. */
   readonly standstills: Readonly<Record<string, number>>;
   /** Number of seeds in which the members' clocks run at different rates. */
@@ -36,6 +38,7 @@ export interface Summary {
 export function summarize(results: readonly RunResult[]): Summary {
   const mean = (of: (result: RunResult) => number): number =>
     results.reduce((sum, each) => sum + of(each), 0) / Math.max(1, results.length);
+  const survivals = results.flatMap(({ survival, violation }) => (violation === undefined ? (survival ?? []) : []));
   return {
     runs: results.length,
     violations: results.flatMap(({ seed, violation }) =>
@@ -54,7 +57,11 @@ export function summarize(results: readonly RunResult[]): Summary {
       healedInMs: mean((each) => each.healedInMs),
       simulatedMs: mean((each) => each.simulatedMs),
     },
-    faults: totals(results.map((each) => each.faults)),
+    faults: totals(results.map((each) => each.survival?.faults ?? each.faults)),
+    survival: {
+      outcomes: totals(survivals.map(({ exception }) => new Map([[exception ?? 'served', 1]]))),
+      longestOutageMs: survivals.reduce((most, { outageMs }) => Math.max(most, outageMs), 0),
+    },
     standstills: totals(results.map((each) => each.standstills)),
     withClockError: results.filter((each) => each.clockRates.some((rate) => rate !== 1)).length,
     rules: totals(results.map((each) => each.rules)),

@@ -1,4 +1,4 @@
-import { holds } from '../database/disk.ts';
+import { FOREIGN_SYSTEM_ID, holds } from '../database/disk.ts';
 import { contains, normalized, type WalEnd, walEndToText } from '../database/wal.ts';
 import type { PgHost, PgServer, Witness } from '../database/world.ts';
 import type { Agenda } from '../time/agenda.ts';
@@ -127,11 +127,21 @@ export class Checker implements Witness {
     }
   }
 
-  /** A member with an empty data directory cannot vote. Once a clone has started, only /sync prevents it from voting. */
+  /**
+   * A member with an empty data directory cannot vote, and neither can one whose files were swapped under its server. Once a clone
+   * has started, only /sync prevents it from voting.
+   */
   private isEmpty(name: string): boolean {
     const host = this.hosts.get(name);
+    if (host !== undefined && hasLostFiles(host)) return true;
     const disk = host?.disk.kept ?? host?.disk;
     return disk !== undefined && disk.files === undefined && disk.unfinished === undefined;
+  }
+
+  private hasForeignData(name: string): boolean {
+    const host = this.hosts.get(name);
+    const leader = this.hosts.get(this.ledger().sync.leader ?? '');
+    return host?.disk.files?.systemId === FOREIGN_SYSTEM_ID || isForeign(host, leader);
   }
 
   /** A server that was running before the cluster existed is guarded only once its agent has learned that it has the first lock. */
@@ -199,6 +209,11 @@ export class Checker implements Witness {
 
   acknowledged(host: PgHost, at: WalEnd, acceptedAtMs: number): void {
     this.tally.acknowledged += 1;
+    // A standby confirms garbage before it finds that it cannot replay it. No protocol protects such a commit.
+    if (!this.isGarbageConfirmed(host)) this.checkAcknowledged(host, at, acceptedAtMs);
+  }
+
+  private checkAcknowledged(host: PgHost, at: WalEnd, acceptedAtMs: number): void {
     const without = this.promotions.begunWithout(at);
     const later = without.at(-1);
     const isSynchronous = this.isProtected(host) && !without.some((each) => each.gaveUp);
@@ -212,6 +227,11 @@ export class Checker implements Witness {
     this.protect(at);
     const broken = brokenVote(this.ledger(), this.hosts.values(), host, at);
     if (broken !== undefined) this.fail('I5', broken);
+  }
+
+  private isGarbageConfirmed({ server }: PgHost): boolean {
+    if (server?.garblesFrom === undefined) return false;
+    return [...this.hosts.values()].some(({ disk }) => disk.files?.garbledFrom !== undefined);
   }
 
   fenced(host: PgHost): void {
@@ -271,15 +291,21 @@ export class Checker implements Witness {
     this.fail('I7', `${host.name} starts PostgreSQL after an interrupted rewind`);
   }
 
+  /** Such a directory is better than nothing only if no other member may lead. */
+  startedWithoutFiles({ name }: PgHost): void {
+    const { sync } = this.ledger();
+    if ([sync.leader, ...sync.voters].some((other) => other !== undefined && other !== name))
+      this.fail('I7', `${name} starts PostgreSQL on a directory that has lost files`);
+  }
+
   /** Any `quorum + 1` of the members in /sync must include one that has every acknowledged commit. */
   checkElectable(when: string): void {
     const { newest } = this;
     const { sync } = this.ledger();
     if (newest === undefined || sync.leader === undefined) return;
     const union = [...new Set([sync.leader, ...sync.voters])];
-    const leader = this.hosts.get(sync.leader);
     const lacking = union.filter(
-      (name) => !this.holds(name, newest) && !isForeign(this.hosts.get(name), leader) && !this.isEmpty(name),
+      (name) => !this.holds(name, newest) && !this.hasForeignData(name) && !this.isEmpty(name),
     );
     if (lacking.length < sync.quorum + 1) return;
     this.fail(
@@ -366,4 +392,14 @@ function overstayed(term: Term, nowMs: number): string | undefined {
   return nowMs > term.endedAtMs + term.ttlMs
     ? `${Math.round(nowMs - term.endedAtMs)} ms after the leader key was deleted`
     : undefined;
+}
+
+function hasLostFiles({ disk, server }: PgHost): boolean {
+  const { isIncomplete = false, lacksDatabase = false } = disk.files ?? {};
+  return (
+    isIncomplete ||
+    lacksDatabase ||
+    disk.lostFiles !== undefined ||
+    (server !== undefined && server.files !== disk.files)
+  );
 }

@@ -119,7 +119,7 @@ export class PromotionCheck {
 
   private checkCounted(host: PgHost, name: string, from: WalEnd): void {
     const other = this.context.hosts.get(name);
-    const log = other === undefined ? undefined : heldBy(other.disk);
+    const log = other === undefined ? undefined : (other.disk.files?.garbledFrom ?? heldBy(other.disk));
     // Data from another cluster has no comparable position.
     if (log === undefined || name === host.name || isForeign(other, host)) return;
     // A manually promoted server moves past its vote. That is the operator's responsibility in maintenance mode.

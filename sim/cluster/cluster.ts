@@ -11,7 +11,7 @@ import type { Mutant } from '../mutant/mutant.ts';
 import { Network } from '../network.ts';
 import type { Options } from '../options.ts';
 import { MEMBER_NAMES } from '../swarm-slots.ts';
-import { type ClusterFiles, emptyDisk, newFiles } from '../database/disk.ts';
+import { type ClusterFiles, emptyDisk, FOREIGN_SYSTEM_ID, newFiles } from '../database/disk.ts';
 import { Forest } from '../database/wal.ts';
 import type { PgHost, PgWorld } from '../database/world.ts';
 import type { WatchEvent } from '../../src/ports/store.ts';
@@ -240,7 +240,7 @@ export class Cluster implements ClusterContext {
 
   /** Simulates copying another cluster's data directory onto this machine. */
   giveForeignData(member: SimMember): void {
-    this.swapDisk(member, newFiles('7555000000000000005', this.world.forest.root(1, FOREIGN_LSN), NO_SETTINGS));
+    this.swapDisk(member, newFiles(FOREIGN_SYSTEM_ID, this.world.forest.root(1, FOREIGN_LSN), NO_SETTINGS));
   }
 
   emptyDisk(member: SimMember): void {
@@ -272,6 +272,7 @@ export class Cluster implements ClusterContext {
     member.host.disk.files = files;
     member.host.disk.unfinished = undefined;
     member.host.disk.isTorn = false;
+    member.host.disk.lostFiles = undefined;
     this.checker.replaced(member.host);
     this.boot(member);
   }

@@ -11,6 +11,7 @@ import type { Process } from '../time/process.ts';
 import { isStalled, writeRefusal } from './disk-fault.ts';
 import { failed, JobRun } from './job-run.ts';
 import { type JobPlace, runJob } from './jobs.ts';
+import { LoginChecks } from './login-checks.ts';
 import { lookAt } from './look.ts';
 import { advance, isInUse, physicalSlot, tend } from './slots.ts';
 import { forksOf } from './wal.ts';
@@ -24,18 +25,21 @@ export class SimPostgres implements Postgres {
   readonly collations: NonNullable<Postgres['collations']> = {
     noteCluster: (context) => this.host.collations?.noteCluster(context),
   };
+  readonly logins: LoginChecks;
   private readonly host: PgHost;
   private readonly world: PgWorld;
   private readonly process: Process;
   private readonly place: JobPlace;
   private readonly listeners: ((what: string) => void)[] = [];
   private isCheckingWal = false;
+  private watched: PgServer | undefined;
   private work: LongWork | undefined;
 
   constructor(host: PgHost, world: PgWorld, process: Process, newSystemId: () => string) {
     this.host = host;
     this.world = world;
     this.process = process;
+    this.logins = new LoginChecks(world, process);
     this.place = { host, world, newSystemId, started: (server) => this.listen(server) };
     if (host.server !== undefined) this.listen(host.server);
   }
@@ -45,8 +49,8 @@ export class SimPostgres implements Postgres {
     const { host } = this;
     const usualMs = this.world.chance.between(0.5, 6);
     if (this.isAnswering())
-      return this.later(usualMs, () => (this.isAnswering() ? this.withWork(lookAt(host)) : hung(host)));
-    return this.later(budgetMs / host.machine.clockRate, () => hung(host));
+      return this.later(usualMs, () => (this.isAnswering() ? this.withWork(this.look()) : this.hung()));
+    return this.later(budgetMs / host.machine.clockRate, () => this.hung());
   }
 
   onChange(listener: (what: string) => void): void {
@@ -55,6 +59,7 @@ export class SimPostgres implements Postgres {
 
   async run(job: Job, control: JobControl, deadlineMs: number): Promise<JobOutcome> {
     this.world.trace.note(this.host.name, () => `job ${job.kind} begins`);
+    this.watched = undefined;
     this.isCheckingWal = job.kind === 'checkWal';
     const outcome = await runJob(job, new JobRun(this.process, control, deadlineMs), this.place);
     this.isCheckingWal = false;
@@ -188,6 +193,24 @@ export class SimPostgres implements Postgres {
     });
   }
 
+  /** The files of the server that ran at the last look are compared, so a server that has just exited counts too. */
+  private look(): LocalPostgres {
+    const { disk, server } = this.host;
+    const watched = this.watched ?? server;
+    if (watched !== undefined && watched.files !== disk.files && !isStalled(disk))
+      disk.lostFiles ??= { detail: 'its files are gone', isReplaced: disk.files?.backupLabel === true };
+    this.watched = server;
+    const observed = lookAt(this.host);
+    const { refused } = this.logins;
+    if (refused.length === 0) return observed;
+    const fit = { missingVolumes: [], isCheckingVolumes: false, concerns: [] };
+    return { ...observed, fitness: { ...fit, ...observed.fitness, refusedLogins: refused } };
+  }
+
+  private hung(): LocalPostgres {
+    return { ...this.look(), sql: unknown('no answer in time') };
+  }
+
   private withWork(observed: LocalPostgres): LocalPostgres {
     const { server, machine } = this.host;
     if (this.world.behavior.longRecoveryMs === undefined) return observed;
@@ -222,8 +245,4 @@ export function killFenced(host: PgHost): void {
   host.server?.kill();
   host.orphans?.kill();
   if (host.disk.files !== undefined) host.disk.files.standbySignal = true;
-}
-
-function hung(host: PgHost): LocalPostgres {
-  return { ...lookAt(host), sql: unknown('no answer in time') };
 }

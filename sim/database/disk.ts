@@ -1,7 +1,10 @@
 import type { FollowTarget, ServerSettings } from '../../src/core/model/job.ts';
-import type { ControlState, UnfinishedWork } from '../../src/core/model/local-postgres.ts';
+import type { ControlState, LostFiles, UnfinishedWork } from '../../src/core/model/local-postgres.ts';
 import type { LogicalSlot } from '../../src/core/model/logical-slot.ts';
 import { contains, type WalEnd } from './wal.ts';
+
+/** The system identifier of a data directory that was copied from another cluster. */
+export const FOREIGN_SYSTEM_ID = '7555000000000000005';
 
 /** A replication slot on a disk. */
 export interface SimSlot {
@@ -41,6 +44,12 @@ export interface ClusterFiles {
   blocksRewind?: boolean;
   /** The running standby cannot replay beyond this. After a restart, its WAL ends here. */
   readableUntil?: WalEnd | undefined;
+  /** The upstream sent garbage after this position. Unlike other damage, it was never readable anywhere. */
+  garbledFrom?: WalEnd | undefined;
+  /** Files that recovery needs are missing, so no server starts on this directory or on a copy of it. */
+  isIncomplete?: boolean;
+  /** The directory of a database is missing, which does not prevent a start. */
+  lacksDatabase?: boolean;
   /** The agent has found that the primary went backwards. */
   isAhead?: boolean;
   /** The check of the WAL cannot run. */
@@ -83,7 +92,17 @@ export interface Disk {
   firstPid?: number | undefined;
   /** How long a restarted standby replays this WAL. Absent: a random time. */
   replayMs?: number;
+  /** What is wrong with PostgreSQL's installation or configuration. A new clone does not repair it. */
+  readonly defects: Set<Defect>;
+  /** The agent's record that files were deleted or replaced under a running server. */
+  lostFiles?: LostFiles | undefined;
 }
+
+/**
+ * unreadable: the programs are missing, or the agent cannot read pg_control. refuses-remote: pg_hba.conf admits only the agent.
+ * refuses-all: it admits nobody.
+ */
+export type Defect = 'unreadable' | 'start-fails' | 'promotion-fails' | 'refuses-remote' | 'refuses-all';
 
 export interface DivergenceNote {
   readonly id: string;
@@ -103,6 +122,7 @@ export function emptyDisk(): Disk {
     fault: undefined,
     waiting: [],
     pauseNoted: false,
+    defects: new Set(),
   };
 }
 
@@ -126,6 +146,11 @@ export function newFiles(systemId: string, log: WalEnd, settings: ServerSettings
 export function heldBy(disk: Disk): WalEnd | undefined {
   const { unfinished, files } = disk.kept ?? disk;
   return unfinished === undefined ? files?.log : undefined;
+}
+
+/** Whether PostgreSQL refuses new connections from other machines. */
+export function refusesLogins({ defects }: Disk): boolean {
+  return defects.has('refuses-remote') || defects.has('refuses-all');
 }
 
 export function holds(disk: Disk, commit: WalEnd): boolean {

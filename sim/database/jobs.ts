@@ -8,7 +8,8 @@ import {
 } from '../../src/core/model/job.ts';
 import { lsn } from '../../src/core/model/lsn.ts';
 import { crashRecoveryMs } from './crash-recovery.ts';
-import { type ClusterFiles, type DivergenceNote, newFiles } from './disk.ts';
+import { type ClusterFiles, type DivergenceNote, newFiles, refusesLogins } from './disk.ts';
+import { failStart, failsToStart, obstacleToPromotion, witnessStart } from './defects.ts';
 import { isStalled } from './disk-fault.ts';
 import { failed, type JobRun } from './job-run.ts';
 import { Server } from './server.ts';
@@ -44,6 +45,7 @@ export async function runJob(job: Job, run: JobRun, place: JobPlace): Promise<Jo
   if (!(await run.until(() => !isStalled(place.host.disk)))) return run.end();
   if (place.host.disk.fault?.kind === 'readOnly' && job.kind !== 'stop')
     return failed(`${job.kind}: Read-only file system`);
+  if (place.host.disk.defects.has('unreadable') && job.kind !== 'stop') return failed('the programs are missing');
   if (job.kind === 'rewind' && place.host.disk.files?.blocksRewind === true)
     return { kind: 'failed', why: 'permission denied', wasUnprepared: true };
   return perform(job.kind, job, run, place);
@@ -68,6 +70,7 @@ function reach(target: FollowTarget, place: JobPlace): PgServer | undefined {
   const { world, host } = place;
   const other = world.hosts.get(target.upstream.host);
   if (other?.server === undefined || !other.server.process.canRun() || other.server.phase !== 'up') return undefined;
+  if (refusesLogins(other.disk)) return undefined;
   const isOpen = world.network.isOpen(host.name, other.name) && world.network.isOpen(other.name, host.name);
   return isOpen && !world.network.dropsLargePackets(host.name, other.name) ? other.server : undefined;
 }
@@ -96,7 +99,9 @@ async function clone(job: JobOf<'clone'>, run: JobRun, place: JobPlace): Promise
   files.control = 'in production';
   files.backupLabel = true;
   files.walFrom = source.log().lsn;
+  files.isIncomplete = source.files !== source.host.disk.files;
   host.disk.files = files;
+  host.disk.lostFiles = undefined;
   finish(host);
   world.witness.replaced(host);
   return DONE;
@@ -117,7 +122,8 @@ async function start(request: StartRequest, run: JobRun, place: JobPlace): Promi
   if (host.server !== undefined) return failed('lock file "postmaster.pid" already exists');
   host.orphans?.kill();
   if (host.orphans !== undefined) return failed('processes of the previous PostgreSQL are still running');
-  if (host.disk.isTorn) world.witness.startedTorn(host);
+  if (failsToStart(host)) return failStart(run);
+  witnessStart(host, world.witness);
   files.settings = request.settings;
   files.backupLabel = false;
   files.standbySignal = request.isStandby;
@@ -173,8 +179,9 @@ async function promote(job: JobOf<'promote'>, run: JobRun, place: JobPlace): Pro
   // A frozen server has not reloaded, and its proof is for the previous value.
   const { syncNames } = job.settings;
   const isRead = (): boolean => syncNames === undefined || (server.sync.text === syncNames && proveOrHurry(server));
-  if (!(await run.until(() => isRead() || !server.process.alive))) return run.end();
-  if (!server.process.alive) return failed('the server ended before it was promoted');
+  if (!(await run.until(() => (isRead() && !server.hasBacklog) || !server.process.alive))) return run.end();
+  const obstacle = obstacleToPromotion(job, server);
+  if (obstacle !== undefined) return failed(obstacle);
   if (!(await run.control.mayPromote())) return failed('leadership could not be confirmed');
   const history = forksOf(server.log()).map((fork) => fork.timeline);
   const used = Math.max(normalized(server.log()).branch.timeline, ...history);

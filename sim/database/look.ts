@@ -11,6 +11,7 @@ import type {
   StandbyStatus,
 } from '../../src/core/model/local-postgres.ts';
 import { seen, type Seen, unknown } from '../../src/core/model/seen.ts';
+import type { ClusterFiles } from './disk.ts';
 import { healthOf } from './disk-fault.ts';
 import { priorityOf } from './sync-names.ts';
 import { isInUse } from './slots.ts';
@@ -20,6 +21,7 @@ import type { PgHost, PgServer } from './world.ts';
 const OLDEST_VERSION = 130_016;
 const VERSION = 150018;
 const LOCK_TABLE_FULL: ServerTrouble = { kind: 'lockTable', text: 'out of shared memory' };
+const NO_CHECKPOINT: ServerTrouble = { kind: 'broken', text: 'could not locate a valid checkpoint record' };
 const DAMAGED: LocalFitness = {
   missingVolumes: [],
   isCheckingVolumes: false,
@@ -39,7 +41,8 @@ export function lookAt(host: PgHost): LocalPostgres {
     exitedAfterCrash: server === undefined && disk.files?.exitedAfterCrash === true,
     loginRefused: undefined,
     health: healthOf(host, host.machine.agenda.nowMs),
-    trouble: disk.files?.exitedForLocks === true ? LOCK_TABLE_FULL : troubleOf(server),
+    trouble: troubleOfFiles(disk.files) ?? troubleOf(server),
+    ...(disk.lostFiles && { lostFiles: disk.lostFiles }),
     pauseNoted: disk.pauseNoted,
     ...(disk.files?.isAhead === true && { isAheadOfPrimary: true }),
     ...(host.collations && { fitness: host.collations.fitness() }),
@@ -49,6 +52,8 @@ export function lookAt(host: PgHost): LocalPostgres {
 
 const TROUBLES: readonly (readonly [RegExp, ServerTrouble['kind']])[] = [
   [/already been removed/, 'walRemoved'],
+  [/invalid record/, 'walDamaged'],
+  [/pg_hba/, 'credentials'],
   [/forked off/, 'diverged'],
   [/ahead of the WAL/, 'ahead'],
   [/does not exist/, 'slotMissing'],
@@ -56,6 +61,11 @@ const TROUBLES: readonly (readonly [RegExp, ServerTrouble['kind']])[] = [
   [/system identifiers/, 'foreign'],
   [/timed out|refused|not accepting/, 'unreachable'],
 ];
+
+function troubleOfFiles(files: ClusterFiles | undefined): ServerTrouble | undefined {
+  if (files?.exitedForLocks === true) return LOCK_TABLE_FULL;
+  return files?.isIncomplete === true ? NO_CHECKPOINT : undefined;
+}
 
 function troubleOf(server: PgServer | undefined): ServerTrouble | undefined {
   const text = server?.refusal;
@@ -65,7 +75,8 @@ function troubleOf(server: PgServer | undefined): ServerTrouble | undefined {
 }
 
 function dataOf(host: PgHost): DataDirectory {
-  const { files, unfinished } = host.disk;
+  const { files, unfinished, defects } = host.disk;
+  if (defects.has('unreadable')) return { kind: 'unreadable', why: 'pg_controldata is missing' };
   if (unfinished !== undefined) return { kind: 'unfinished', work: unfinished };
   if (files === undefined) return { kind: 'empty' };
   const end = positionOf(files.minRecoveryEnd);

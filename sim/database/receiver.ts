@@ -1,6 +1,7 @@
 import type { FollowTarget } from '../../src/core/model/job.ts';
 import { Connection } from './connection.ts';
 import { slotError } from './slots.ts';
+import { refusesLogins } from './disk.ts';
 import { writeRefusal } from './disk-fault.ts';
 import { contains, type WalEnd } from './wal.ts';
 import type { PgServer, WalReceiver } from './world.ts';
@@ -100,8 +101,8 @@ export class Receiver implements WalReceiver {
 
   private rejection(upstream: PgServer): string | undefined {
     if (upstream.phase !== 'up') return 'the database system is not accepting connections';
-    if (upstream.host.disk.files?.systemId !== this.server.host.disk.files?.systemId)
-      return 'system identifiers differ';
+    if (refusesLogins(upstream.host.disk)) return 'no pg_hba.conf entry for replication connection';
+    if (upstream.files.systemId !== this.server.files.systemId) return 'system identifiers differ';
     const { slot } = this.target;
     const why = slot === undefined ? undefined : slotError(upstream, slot);
     if (why !== undefined) return why;

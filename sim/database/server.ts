@@ -49,6 +49,9 @@ export class Server implements PgServer {
   /** An operator started or promoted it with pg_ctl. */
   isByHand = false;
   hasLongRecovery = false;
+  garblesFrom: WalEnd | undefined;
+  /** Replay is working through a backlog until `untilMs`. */
+  private backlog: { readonly from: WalEnd; readonly sinceMs: number; readonly untilMs: number } | undefined;
   private replayedBefore: WalEnd;
   private receivedAtMs = 0;
   private changed: (what: string) => void = () => undefined;
@@ -89,6 +92,11 @@ export class Server implements PgServer {
   replayed(): WalEnd {
     if (this.files.readableUntil !== undefined) return this.files.readableUntil;
     const { agenda, behavior } = this.world;
+    if (this.backlog !== undefined) {
+      const { from, sinceMs, untilMs } = this.backlog;
+      const share = (agenda.nowMs - sinceMs) / (untilMs - sinceMs);
+      return cutAt(this.files.log, from.lsn + Math.floor(share * (this.files.log.lsn - from.lsn)));
+    }
     const isBehind =
       !this.replayedAll ||
       agenda.nowMs < this.replayStalledUntilMs ||
@@ -100,6 +108,25 @@ export class Server implements PgServer {
   stallReplay(lengthMs: number): void {
     this.replayedBefore = this.replayed();
     this.replayStalledUntilMs = this.world.agenda.nowMs + lengthMs;
+  }
+
+  /** Replay advances, but reaches the end of the WAL only after this time. Until then, no new WAL receiver starts. */
+  slowReplay(lengthMs: number): void {
+    const { nowMs } = this.world.agenda;
+    this.backlog = { from: this.replayed(), sinceMs: nowMs, untilMs: nowMs + lengthMs };
+    this.process.after(lengthMs, () => {
+      this.backlog = undefined;
+      this.receive();
+    });
+  }
+
+  /** The agent watches the data directory, so a deletion starts its next cycle. */
+  noteFileChange(): void {
+    this.changed('the data directory changed');
+  }
+
+  get hasBacklog(): boolean {
+    return this.backlog !== undefined;
   }
 
   /** A client's commit: writes the WAL, waits for the standbys, then acknowledges. */
@@ -178,8 +205,18 @@ export class Server implements PgServer {
   received(snapshot: WalEnd): void {
     this.replayedBefore = this.replayed();
     this.receivedAtMs = this.world.agenda.nowMs;
+    const garbage = this.world.hosts.get(this.follow?.upstream.host ?? '')?.server?.garblesFrom;
+    if (garbage !== undefined && this.files.log.lsn <= garbage.lsn && snapshot.lsn > garbage.lsn)
+      this.meetGarbage(garbage);
     this.files.log = snapshot;
     this.pumpAll();
+  }
+
+  /** The WAL receiver confirms the garbage before replay finds it. */
+  private meetGarbage(from: WalEnd): void {
+    this.files.readableUntil = from;
+    this.files.garbledFrom = from;
+    this.process.after(this.world.behavior.replayLagMs, () => this.endReceiver('invalid record length'));
   }
 
   acknowledgedBy(sender: WalSender): void {
@@ -202,6 +239,7 @@ export class Server implements PgServer {
   /** Ends recovery on a new timeline. */
   promote(timeline: number, term: number | undefined, skipsArchive = false): void {
     this.endReceiver('promoted');
+    if (this.files.garbledFrom !== undefined) this.dropUnreadableWal();
     const from = this.files.log;
     this.files.damageAtPromotion?.();
     this.files.log = this.world.forest.fork(this.files.log, timeline);
@@ -285,8 +323,7 @@ export class Server implements PgServer {
     const { world, files } = this;
     files.exitedAfterCrash = false;
     files.exitedForLocks = false;
-    files.log = files.readableUntil ?? files.log;
-    files.readableUntil = undefined;
+    this.dropUnreadableWal();
     files.switchLsn = undefined;
     const isClean = files.control === 'shut down' || files.control === 'shut down in recovery';
     const recoveryMs = isClean ? world.chance.between(40, 250) : crashRecoveryMs(files, world);
@@ -295,10 +332,19 @@ export class Server implements PgServer {
     files.control = this.role === 'primary' ? 'in production' : 'in archive recovery';
     this.process.after(recoveryMs + longMs, () => {
       this.phase = 'up';
+      if (this.host.disk.defects.has('refuses-all'))
+        this.rejection = { kind: undefined, isTotal: true, sinceMs: this.host.machine.bootMs() };
       if (this.role === 'primary') this.serve(isClean);
       else this.replay();
       this.changed('accepts connections');
     });
+  }
+
+  private dropUnreadableWal(): void {
+    const { files } = this;
+    files.log = files.readableUntil ?? files.log;
+    files.readableUntil = undefined;
+    files.garbledFrom = undefined;
   }
 
   private serve(isClean: boolean): void {
@@ -332,7 +378,8 @@ export class Server implements PgServer {
   /** Starts a WAL receiver if one is needed. */
   private receive(): void {
     const isDue = this.role === 'standby' && this.phase === 'up' && this.replayedAll && this.receiver === undefined;
-    if (isDue && this.follow !== undefined) this.receiver = new Receiver(this, this.follow);
+    const isAtEnd = this.backlog === undefined && this.files.garbledFrom === undefined;
+    if (isDue && isAtEnd && this.follow !== undefined) this.receiver = new Receiver(this, this.follow);
   }
 
   private append(bytes: number): WalEnd {

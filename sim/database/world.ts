@@ -57,6 +57,9 @@ export interface PgServer {
   hasLockRoom: boolean;
   isByHand: boolean;
   readonly hasLongRecovery: boolean;
+  readonly hasBacklog: boolean;
+  /** Its WAL files were replaced at this position, so a standby that streams across it receives garbage. */
+  garblesFrom: WalEnd | undefined;
   log(): WalEnd;
   replayed(): WalEnd;
   onChange(changed: (what: string) => void): void;
@@ -67,6 +70,8 @@ export interface PgServer {
   turnTo(follow: FollowTarget | undefined): void;
   endReceiver(why: string): void;
   stallReplay(lengthMs: number): void;
+  slowReplay(lengthMs: number): void;
+  noteFileChange(): void;
   promote(timeline: number, term: number | undefined, skipsArchive?: boolean): void;
   forceCheckpoint(): number;
   stopFast(ended: (shutdown: WalEnd | undefined) => void): void;
@@ -129,6 +134,8 @@ export interface Witness {
   discardsWal(host: PgHost, at: WalEnd): void;
   /** A server was started on a half-rewound data directory. */
   startedTorn(host: PgHost): void;
+  /** A server was started on a directory that its agent knows to have lost files. */
+  startedWithoutFiles(host: PgHost): void;
   /** The agent shuts down a server. */
   stops(server: PgServer): void;
   /** A data directory is rewound, or streams from a primary. */

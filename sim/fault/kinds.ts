@@ -55,3 +55,69 @@ export type FaultKind = (typeof FAULT_KINDS)[number];
 
 /** The faults that block only one direction of a link. */
 export const ONE_WAY_CUTS: readonly FaultKind[] = ['store-cut-one-way', 'link-cut-one-way'];
+
+/** The injector's faults that affect a single machine. */
+export const MACHINE_FAULTS = [
+  'machine-crash',
+  'machine-freeze',
+  'agent-kill',
+  'agent-freeze',
+  'agent-stop',
+  'programs-kill',
+  'promises-lost',
+  'postgres-kill',
+  'postgres-hang',
+  'postmaster-hang',
+  'postmaster-kill',
+  'disk-stall',
+  'disk-read-only',
+  'disk-full',
+  'disk-tight',
+  'store-cut',
+  'store-cut-one-way',
+  'link-cut',
+  'link-cut-one-way',
+  'isolation',
+  'client-cut',
+  'watch-break',
+  'tags-changed',
+  'nosync',
+  'slot-dropped',
+  'slot-lost',
+  'slot-strayed',
+] as const satisfies readonly FaultKind[];
+
+/** The faults that a bad machine can have besides those. */
+export const BAD_MACHINE_FAULTS = [
+  'reboot',
+  'agent-restart',
+  'backend-crash',
+  'crash-loop',
+  'guard-kill',
+  'guard-freeze',
+  'replay-stops',
+  'wal-removed',
+  'wal-damaged',
+  'wal-deleted',
+  'wal-check-fails',
+  'link-loses-wal',
+  'link-slow',
+  'grant-disk-slow',
+  'disk-lost',
+  'foreign-data',
+  'page-damage',
+  'rewind-blocked',
+  'lock-table-full',
+  'shared-memory-lost',
+  'catalog-damaged',
+  'files-deleted',
+  'files-replaced',
+  'database-deleted',
+  'unreadable',
+  'start-fails',
+  'promotion-fails',
+  'refuses-remote',
+  'refuses-all',
+] as const;
+
+export type LastingFault = (typeof MACHINE_FAULTS)[number] | (typeof BAD_MACHINE_FAULTS)[number];

@@ -8,6 +8,7 @@ import { configUncompared, syncWrittenBlindly, timelineUnclaimed } from './trans
 import { compareOnly, deadlineFromReply, guardOff, keepAliveAlone, refusalBorne } from './lease-mutants.ts';
 import { filledAsVoter, givenUpAsVoter, givenUpUnrecorded, halfDoneStarted } from './healing-mutants.ts';
 import { acceptedByMost, ledUnlisted, grantNotKept, grantNotOnDisk, grantedFromAnswer } from './failsafe-mutants.ts';
+import { BAD_MACHINE_MUTANTS } from './bad-machine-mutants.ts';
 import { COLLATION_MUTANTS } from './collation-mutants.ts';
 import { CRASH_MUTANTS } from './crash-mutants.ts';
 import { GRAY_MUTANTS } from './gray-mutants.ts';
@@ -119,6 +120,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...GRAY_MUTANTS,
   ...SHARED_FAULT_MUTANTS,
   ...MISHAP_MUTANTS,
+  ...BAD_MACHINE_MUTANTS,
   ...MACHINE_PAUSE_MUTANTS,
   ...PROGRESS_MUTANTS,
   quorumLoweredFirst,

@@ -1,8 +1,15 @@
 // Continues the sample of test/sim/seeds.test.ts.
 import { expect, test } from 'vitest';
+import { FIRST_SEED_WITH_BAD_MACHINE } from '../../sim/fault/bad-machine.ts';
 import { simulateSeeds } from '../support/simulate-seeds.ts';
 
 test('seeds 2 to 8 break no invariant', async () => {
   const summary = await simulateSeeds(2, 7);
   expect(summary, JSON.stringify(summary.violations)).toMatchObject({ runs: 7, violations: [], undecided: [] });
+});
+
+test('two machines serve while the third stays broken', async () => {
+  const summary = await simulateSeeds(FIRST_SEED_WITH_BAD_MACHINE + 80, 12);
+  expect(summary, JSON.stringify(summary.violations)).toMatchObject({ runs: 12, violations: [], undecided: [] });
+  expect(summary.perRun.leaderChanges).toBeGreaterThan(0);
 });

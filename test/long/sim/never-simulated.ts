@@ -5,6 +5,7 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['Q04', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
   ['Q06', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
   ['Q08', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
+  ['H15', 'only the seeds with a bad machine lose files; test/long/sim/bad-machine.test.ts runs them'],
   ['H45', 'no simulated member loses a volume; test/unit/core/fitness.test.ts tests the rule'],
   ['H47', 'no simulated member loses a volume; test/unit/core/fitness.test.ts tests the rule'],
   ['L45', 'only test/long/sim/shared-faults.test.ts makes new sessions fail'],

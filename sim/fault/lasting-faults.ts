@@ -1,0 +1,145 @@
+// The faults of a bad machine. None of them is ever undone.
+import type { Cluster } from '../cluster/cluster.ts';
+import type { SimMember } from '../cluster/member.ts';
+import type { ClusterFiles, Defect } from '../database/disk.ts';
+import type { Rejection } from '../database/session-faults.ts';
+import type { PgServer } from '../database/world.ts';
+import type { Chance } from '../time/chance.ts';
+import { damage } from './damaged-wal.ts';
+import { type BAD_MACHINE_FAULTS, type LastingFault, MACHINE_FAULTS } from './kinds.ts';
+import { strike } from './strike.ts';
+
+const FOREVER_MS = 24 * 3_600_000;
+const SLOW_LINK_MS = 400;
+const COMMIT_BYTES = 200;
+
+export function ignore(): void {}
+
+export interface Scene {
+  readonly cluster: Cluster;
+  readonly chance: Chance;
+  readonly victim: SimMember;
+}
+
+type Strike = (scene: Scene) => void;
+
+function crashBackend({ victim }: Scene): void {
+  const { server } = victim.host;
+  if (server === undefined) return;
+  server.kill();
+  server.files.exitedAfterCrash = true;
+}
+
+function crashAgainAndAgain(scene: Scene): void {
+  if (scene.victim.host.server?.phase === 'up') crashBackend(scene);
+  scene.cluster.agenda.after(scene.chance.between(2_000, 15_000), () => crashAgainAndAgain(scene));
+}
+
+function reboot({ cluster, chance, victim }: Scene): void {
+  cluster.crash(victim);
+  cluster.agenda.after(chance.between(2_000, 20_000), () => cluster.boot(victim));
+}
+
+function damageWal(scene: Scene): void {
+  const leader = scene.cluster.leader();
+  if (leader === undefined) return;
+  crashBackend(scene);
+  damage({ ...scene, leader }, scene.victim);
+}
+
+function withFiles(change: (files: ClusterFiles) => void): Strike {
+  return ({ victim }) => {
+    if (victim.host.disk.files !== undefined) change(victim.host.disk.files);
+  };
+}
+
+function withDefect(defect: Defect): Strike {
+  return ({ victim }) => void victim.host.disk.defects.add(defect);
+}
+
+function failSessions(kind: Rejection['kind']): Strike {
+  return ({ chance, victim: { host, machine } }) => {
+    if (host.server !== undefined)
+      host.server.rejection = { kind, isTotal: chance.happens(0.5), sinceMs: machine.bootMs() };
+  };
+}
+
+/** The server keeps the files that it has open, and the directory gets what `left` returns. */
+function changeFiles(
+  { cluster, victim: { host } }: Scene,
+  left: (files: ClusterFiles) => ClusterFiles | undefined,
+): void {
+  const { files } = host.disk;
+  if (files === undefined || host.server === undefined) return;
+  host.disk.files = left(files);
+  host.server.noteFileChange();
+  cluster.checker.replaced(host);
+}
+
+/** The current WAL segment is gone. New backends of a primary create it again, while its WAL senders still read the old file. */
+function garble(server: PgServer | undefined): void {
+  if (server?.role === 'primary') server.garblesFrom ??= server.log();
+}
+
+/** An older base backup without its WAL is unpacked. */
+function replaceFiles(scene: Scene): void {
+  const { server } = scene.victim.host;
+  garble(server);
+  // A busy primary commits before its agent can react.
+  if (scene.chance.happens(0.5)) server?.commit(COMMIT_BYTES, ignore, ignore);
+  changeFiles(scene, (files) => ({
+    ...files,
+    log: files.checkpoint,
+    backupLabel: true,
+    isIncomplete: true,
+    slots: new Map(),
+  }));
+}
+
+const STRIKES: Readonly<Record<(typeof BAD_MACHINE_FAULTS)[number], Strike>> = {
+  reboot,
+  'agent-restart': ({ cluster, chance, victim }) => {
+    cluster.killAgent(victim);
+    cluster.agenda.after(chance.between(100, 4_000), () => cluster.startAgent(victim));
+  },
+  'backend-crash': crashBackend,
+  'crash-loop': crashAgainAndAgain,
+  'guard-kill': ({ cluster, victim }) => cluster.killGuard(victim),
+  'guard-freeze': ({ victim }) => victim.guard.process.stop(),
+  'replay-stops': ({ victim: { host } }) => {
+    if (host.server?.role === 'standby') host.server.stallReplay(FOREVER_MS);
+  },
+  'wal-removed': withFiles((files) => (files.walFrom = files.log.lsn)),
+  'wal-damaged': damageWal,
+  'wal-deleted': ({ victim }) => garble(victim.host.server),
+  'wal-check-fails': withFiles((files) => (files.failsWalCheck = true)),
+  'link-loses-wal': ({ cluster, victim }) => void cluster.network.walDelaysMs.set(victim.name, Infinity),
+  'link-slow': ({ cluster, victim }) => void cluster.network.walDelaysMs.set(victim.name, SLOW_LINK_MS),
+  'grant-disk-slow': ({ chance, victim }) => void (victim.grants.slowMs = chance.between(200, 6_000)),
+  'disk-lost': ({ cluster, victim }) => cluster.emptyDisk(victim),
+  'foreign-data': ({ cluster, victim }) => cluster.giveForeignData(victim),
+  'page-damage': withFiles((files) => (files.pageDamage = 'found')),
+  'rewind-blocked': withFiles((files) => (files.blocksRewind = true)),
+  'lock-table-full': failSessions('lockTable'),
+  'shared-memory-lost': failSessions('sharedMemory'),
+  'catalog-damaged': failSessions('sharedCatalog'),
+  'files-deleted': (scene) =>
+    changeFiles(scene, (files) => (scene.chance.happens(0.5) ? undefined : { ...files, isIncomplete: true })),
+  // A server would start on what is left, and report no error.
+  'database-deleted': (scene) => changeFiles(scene, (files) => ({ ...files, lacksDatabase: true })),
+  'files-replaced': replaceFiles,
+  unreadable: withDefect('unreadable'),
+  'start-fails': withDefect('start-fails'),
+  'promotion-fails': withDefect('promotion-fails'),
+  'refuses-remote': withDefect('refuses-remote'),
+  'refuses-all': withDefect('refuses-all'),
+};
+
+function isMachineFault(fault: LastingFault): fault is (typeof MACHINE_FAULTS)[number] {
+  return MACHINE_FAULTS.some((each) => each === fault);
+}
+
+export function strikeForGood(fault: LastingFault, scene: Scene): void {
+  if (isMachineFault(fault)) strike(fault, scene);
+  else STRIKES[fault](scene);
+}
