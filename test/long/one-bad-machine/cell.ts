@@ -8,8 +8,9 @@ import { until } from '../../../src/local/wait.ts';
 import { openSession, type Session } from '../../../src/local/writer/session.ts';
 import type { Agent } from './agents.ts';
 import { Clients } from './clients.ts';
+import { Copies, upstreamPort } from './copies.ts';
 import type { Mishap } from './mishaps.ts';
-import { dataIdentity, Rig, type Server, serverOf } from './rig.ts';
+import { Rig, type Server, serverOf } from './rig.ts';
 
 export const VICTIMS = ['primary', 'standby'] as const;
 
@@ -37,8 +38,7 @@ const GRACE_MS = 20_000;
 const POLL_MS = 500;
 const STATEMENT_MS = 3_000;
 const COMMITS_BEFORE = 50;
-const DISCARDED = 'both healthy members discarded their data';
-const UPSTREAM_PORT = "select sender_port from pg_stat_wal_receiver where status = 'streaming'";
+const DISCARDED = 'both healthy members were without their data at once';
 
 class Trial {
   readonly notes: string[] = [];
@@ -47,18 +47,20 @@ class Trial {
   readonly #clients: Clients;
   readonly #victim: Member;
   readonly #sessions: Session[] = [];
-  /** With the identity of their data before the mishap. */
-  readonly #healthy: ReadonlyMap<Member, number | undefined>;
+  readonly #healthy: readonly Member[];
+  readonly #copies: Copies;
 
   constructor(rig: Rig, agent: Agent, victim: Member, ca: string) {
     this.#rig = rig;
     this.#agent = agent;
     this.#victim = victim;
-    this.#healthy = new Map(rig.cluster.others(victim).map((member) => [member, dataIdentity(member)]));
+    this.#healthy = rig.cluster.others(victim);
+    this.#copies = new Copies(this.#healthy);
     this.#clients = new Clients(rig.cluster.members, ca, (text) => this.#note(text));
   }
 
   async run(mishap: Mishap, primary: Member, server: Server): Promise<Outcome> {
+    const watching = this.#copies.watch();
     try {
       const [onPrimary, onVictim] = await Promise.all([this.#openSession(primary), this.#openSession(this.#victim)]);
       if (mishap.prepare !== undefined) await this.#rig.shell(this.#victim, mishap.prepare);
@@ -71,17 +73,19 @@ class Trial {
       ] as const;
       const outcome: Outcome[number][] = [];
       for (const [after, cause] of events) {
+        if (after === 'routine work' && outcome.at(-1)?.lost === undefined) continue;
         const startMs = performance.now();
         this.#note(`${after} begins`);
         await cause();
         const verdict = await this.#judge(startMs);
         this.#note(describeVerdict(verdict));
         outcome.push({ after, ...verdict });
-        if (verdict.lost === undefined || !server.isRunning()) break;
+        if (!server.isRunning() || (verdict.lost === undefined && mishap.refusesOnlyClients !== true)) break;
       }
       return outcome;
     } finally {
-      await this.#clients.stop();
+      this.#copies.stop();
+      await Promise.all([watching, this.#clients.stop()]);
       for (const session of this.#sessions) session.close();
     }
   }
@@ -117,7 +121,7 @@ class Trial {
         const tookMs = Math.max(0, serving.fromMs - eventMs);
         const verdict = { ...(await this.#inspect(serving.member)), seconds: Math.round(tookMs / 100) / 10 };
         if (tookMs > limitMs) return { problem: `it took over ${limitMs / 1_000} s`, ...verdict };
-        if (verdict.problem === undefined || verdict.problem === DISCARDED || isOver) return verdict;
+        if (isOver || !mayImprove(verdict)) return verdict;
       } else if (isOver) return { problem: `no primary served steadily within ${(limitMs + GRACE_MS) / 1_000} s` };
       await sleep(POLL_MS);
     }
@@ -145,20 +149,23 @@ class Trial {
   async #findProblem(primary: Member, recentId: number): Promise<string | undefined> {
     const check = await primary.api('/primary', { timeoutMs: STATEMENT_MS }).catch(() => undefined);
     if (check?.status !== 200) return `a proxy would not route to ${primary.name}, whose /primary fails`;
-    for (const member of this.#healthy.keys()) {
+    for (const member of this.#healthy) {
       const follows = async (): Promise<boolean> =>
-        (await member.sql(UPSTREAM_PORT))[0]?.['sender_port'] === primary.port &&
-        (await this.#clients.stored(member)).has(recentId);
+        (await upstreamPort(member)) === primary.port && (await this.#clients.stored(member)).has(recentId);
       if (member !== primary && !(await until('it follows', follows, 1_000).catch(() => false)))
         return `the healthy member ${member.name} does not stream from ${primary.name}`;
     }
-    const keepsData = [...this.#healthy].some(([member, identity]) => dataIdentity(member) === identity);
-    return keepsData ? undefined : DISCARDED;
+    return this.#copies.wereAllDiscarded ? DISCARDED : undefined;
   }
 
   #note(text: string): void {
     this.notes.push(`${new Date().toISOString()} ${text}`);
   }
+}
+
+/** Waiting can bring a member back, but not a commit or discarded data. */
+function mayImprove({ problem, lost = [] }: Verdict): boolean {
+  return problem !== undefined && problem !== DISCARDED && lost.length === 0;
 }
 
 function describeVerdict({ problem, seconds, servedBy, lost }: Verdict): string {

@@ -10,6 +10,8 @@ export interface Mishap {
   readonly prepare?: string;
   /** The agent reads these files only when it starts, so it is then killed and started again. */
   readonly restartsAgent?: true;
+  /** On a primary, this is an exception in docs/explain/what-can-be-lost.md. The cluster must serve again after the crash. */
+  readonly refusesOnlyClients?: true;
 }
 
 const SWAP = 'mv "$DATA" "$DATA.old"; mv -T "$DATA.new" "$DATA"';
@@ -48,12 +50,13 @@ export const MISHAPS: readonly Mishap[] = [
   { name: 'pid-file-deleted', script: 'remove "$DATA/postmaster.pid"' },
   { name: 'version-file-deleted', script: 'remove "$DATA/PG_VERSION"' },
   { name: 'settings-truncated', script: 'truncate -c -s 0 "$DATA"/postgresql*.conf' },
-  { name: 'hba-replaced', script: `echo 'local all postgres peer' >"$DATA/pg_hba.conf"` },
+  { name: 'hba-replaced', script: `echo 'local all postgres peer' >"$DATA/pg_hba.conf"`, refusesOnlyClients: true },
   { name: 'certificates-deleted', script: 'remove "$TLS"' },
   {
     name: 'certificate-replaced',
     script: `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \\
       -keyout "$TLS/server.key" -out "$TLS/server.crt"`,
+    refusesOnlyClients: true,
   },
   { name: 'agent-file-truncated', script: 'truncate -c -s 0 "$AGENT_FILE"', restartsAgent: true },
   { name: 'agent-state-deleted', script: 'remove $AGENT_STATE', restartsAgent: true },

@@ -15,6 +15,7 @@ export function testMishaps(victim: Cell['victim']): void {
       const outcome = await runCell(agentAt(PACKAGE_ROOT), cell, LOGS);
       console.log(`${cellName(cell)}: ${describeOutcome(outcome)}`);
       for (const verdict of outcome) expect(verdict.lost ?? [], LOST_COMMIT).toEqual([]);
-      for (const verdict of outcome) expect(verdict.problem).toBeUndefined();
+      const isException = victim === 'primary' && cell.mishap.refusesOnlyClients === true;
+      for (const verdict of isException ? outcome.slice(-1) : outcome) expect(verdict.problem).toBeUndefined();
     });
 }
