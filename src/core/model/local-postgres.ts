@@ -193,6 +193,8 @@ export interface LostFiles {
   readonly detail: string;
   /** Other files have taken their place. A server that keeps running then damages them, and can send garbage as WAL. */
   readonly isReplaced: boolean;
+  /** Only one database's directory is gone, so the others still work. */
+  readonly isOneDatabase?: true;
 }
 
 /** Everything known about the local PostgreSQL. */
@@ -210,7 +212,7 @@ export interface LocalPostgres {
   readonly exitedAfterCrash?: boolean;
   /** This standby has replayed WAL that its primary lost on the same timeline. It lasts until the data is replaced. */
   readonly isAheadOfPrimary?: boolean;
-  /** It lasts until the agent replaces the data, or another server runs on it. */
+  /** It lasts until the files are back, the agent replaces the data, or another server runs on it. */
   readonly lostFiles?: LostFiles | undefined;
   /** The answer of the current postmaster. It is unknown if none runs, whatever an earlier one reported. */
   readonly sql: Seen<SqlStatus>;

@@ -8,14 +8,7 @@ const ENTRIES_MAX = 6;
  * Entries that PostgreSQL never removes, and without which its data is lost. pg_wal is not among them: after its loss, the running
  * primary has the only complete copy of the latest commits.
  */
-export const ESSENTIAL_ENTRIES: readonly string[] = [
-  'PG_VERSION',
-  'base',
-  'global',
-  'pg_multixact',
-  'pg_subtrans',
-  'pg_xact',
-];
+export const ESSENTIAL_ENTRIES: readonly string[] = ['base', 'global', 'pg_multixact', 'pg_xact'];
 
 /** Whether an entry may exist in an empty data directory. The agent does not own such entries. */
 export function isForeignEntry(name: string): boolean {

@@ -30,7 +30,8 @@ test('databases that are created and dropped all the time are no lost files, but
   let nowMs = 0;
   const files = new DatabaseFiles();
   const deadline = { clock: { bootMs: () => (nowMs += 60_000) } };
-  const check = () => files.check({ query: (text: string) => primary.sql(text) } as never, deadline as never);
+  const sql = { query: (text: string) => primary.sql(text) };
+  const check = () => files.check(sql as never, deadline as never).then(() => files.lost);
   const findings = [await check()];
   const churn = { isDone: false };
   const createAndDrop = async (): Promise<void> => {

@@ -6,7 +6,7 @@ import type { ClusterView, KornakCapabilities, MemberData } from '../../../src/c
 import { NO_HEALTH, NO_SERVER_HEALTH } from '../../../src/core/model/health.ts';
 import type { LocalPostgres } from '../../../src/core/model/local-postgres.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
-import type { Observation } from '../../../src/core/model/observation.ts';
+import type { Observation, PeerAnswer } from '../../../src/core/model/observation.ts';
 import type { Decision } from '../../../src/core/model/plan.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
 import {
@@ -82,6 +82,26 @@ describe('a server that has lost files', () => {
     expect(steps(lead({ ...primary(), lostFiles: REPLACED }, alone))).toEqual(['fence']);
   });
 
+  test('lets a standby receive all commits first if only one database is gone', () => {
+    const lostFiles = { ...DELETED, isOneDatabase: true } as const;
+    const withStandbyAt = (lsn: number) =>
+      steps(
+        lead({ ...primary({ flushLsn: at(2000), senders: [sender('b', { flushLsn: at(lsn) })] }), lostFiles }, cluster),
+      );
+    expect(withStandbyAt(1500)).not.toContain('fence');
+    expect(withStandbyAt(2000)).toEqual(['fence']);
+  });
+
+  test('is not started to vote in a manual failover to another member', () => {
+    const vacant = {
+      ...cluster,
+      leader: undefined,
+      failover: { value: { candidate: 'c' }, revision: 40 },
+    } as ClusterView;
+    const server = { ...down({}, true), lostFiles: DELETED };
+    expect(jobOf(decide(observation({ postgres: server, cluster: vacant }), memory()))).toBeUndefined();
+  });
+
   test('is left alone in maintenance mode', () => {
     const paused = { ...cluster, config: configKey({ pause: true }) };
     expect(steps(lead({ ...primary(), lostFiles: REPLACED }, paused))).not.toContain('fence');
@@ -141,8 +161,8 @@ describe('a leader that cannot read its data directory', () => {
 
   test('releases the lock once PostgreSQL is down, if another member can take over', () => {
     const server = postgres({ postmaster: undefined, data });
-    const after = (voters: readonly string[], goneMs: number) =>
-      steps(lead(server, synchronous('a', voters), { goneMs }));
+    const after = (voters: readonly string[], dataUnreadableMs: number) =>
+      steps(lead(server, synchronous('a', voters), { goneMs: LONG_AGO_MS, dataUnreadableMs }));
     expect([after(['b'], LONG_AGO_MS), after(['b'], NOW_MS), after([], LONG_AGO_MS)]).toEqual([['releaseKey'], [], []]);
   });
 
@@ -201,6 +221,12 @@ describe('standbys that must be cloned', () => {
     ]);
   });
 
+  test('do not wait for a later member that was only restarting, and now waits itself', () => {
+    const asking = ruled('walDamaged', { ...cloning(), state: 'starting' }, memory(STUCK));
+    const next = ruled('walDamaged', { ...cloning(), state: 'running' }, asking.memory, { laterMs: 3_000 });
+    expect(next.memory.reclone).toBeDefined();
+  });
+
   test('keep waiting if the primary may be sending garbage', () => {
     expect(goesAfter('walDamaged', cloning(2), 3_600_000)).toBe(false);
   });
@@ -246,6 +272,7 @@ describe('a primary whose pg_hba.conf refuses its standbys', () => {
     ofC: Refusals,
     mem: Partial<Memory> = { lockedOutMs: LONG_AGO_MS },
     senders = [sender('x')],
+    answer: PeerAnswer = seen(peerStatus(), NOW_MS),
   ) {
     const members = [
       reporting('a', {}, { role: 'primary' }),
@@ -253,13 +280,19 @@ describe('a primary whose pg_hba.conf refuses its standbys', () => {
       reporting('c', { refusedLogins: ofC }),
     ];
     const sync = { names: 'b', synchronousCommit: 'on', checkpointerAgrees: true };
-    return steps(lead(primary({ senders, sync }), synchronous('a', ['b'], { members }), mem));
+    return steps(
+      lead(primary({ senders, sync }), synchronous('a', ['b'], { members }), mem, { peers: new Map([['b', answer]]) }),
+    );
   }
   const mine = [refusal('a')];
 
   test('keeps them in /sync, and then steps down', () => {
     expect(decided(mine, mine, {})).not.toEqual(expect.arrayContaining([expect.stringMatching(/writeSync|fence/)]));
     expect(decided(mine, mine)).toEqual(['fence']);
+  });
+
+  test('stays if its successor does not answer', () => {
+    expect(decided(mine, mine, undefined, undefined, unknown('no answer'))).not.toContain('fence');
   });
 
   test('stays if the successor would refuse them too, only one is refused, or one still streams', () => {

@@ -98,6 +98,21 @@ test('a directory that was moved away counts again when it is back', async () =>
   expect(await found(false)).toBeUndefined();
 });
 
+test('a finding ends if the files come back while the server still runs', async () => {
+  const { dataDir, found } = await watched();
+  await rename(dataDir, `${dataDir}.away`);
+  expect(await found()).toBeDefined();
+  await rename(`${dataDir}.away`, dataDir);
+  expect(await found()).toBeUndefined();
+});
+
+test('an exit is no sign of a replacement where inode numbers change', async () => {
+  const { dataDir, backup, found } = await watched();
+  await rename(join(backup, 'global/pg_control'), join(dataDir, 'global/pg_control'));
+  await rm(join(dataDir, 'postmaster.pid'));
+  expect(await found(false)).toBeUndefined();
+});
+
 test('a birth time counts only where the file system has one', () => {
   const later = { inode: 7, bornMs: 9, changedMs: 9 };
   expect(isSameFile({ inode: 7, bornMs: 1, changedMs: 5 }, later)).toBe(false);

@@ -340,7 +340,8 @@ function waitForCluster(ctx: Context): Ruling | undefined {
 
 /** A read can fail for a moment, and waiting longer is still best if no other member could take over. */
 function mayBecomeReadable(ctx: Context): boolean {
-  return ctx.nowMs - (ctx.mem.goneMs ?? ctx.nowMs) < LIMITS.primaryQuietMs || !isFailoverPossible(ctx);
+  const { mem, nowMs, config } = ctx;
+  return nowMs - (mem.dataUnreadableMs ?? nowMs) < config.healthTimeoutMs || !isFailoverPossible(ctx);
 }
 
 /** A leader without data would otherwise block a failover for as long as a start may take. */

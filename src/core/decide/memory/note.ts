@@ -67,6 +67,7 @@ function noteServer(mem: Memory, obs: Observation): Memory {
     wasLetIn: mem.wasLetIn || answered,
     loginRefused: loginRefusal(mem, postgres, answered),
     pause: notePause(mem, obs),
+    dataUnreadableMs: postgres.data.kind === 'unreadable' ? (mem.dataUnreadableMs ?? obs.nowMs) : undefined,
     startingSinceMs: busy ? (mem.startingSinceMs ?? obs.nowMs) : undefined,
     // A long recovery can succeed after its job has ended.
     ...(answered && { answeredMs: obs.nowMs, startTries: 0 }),

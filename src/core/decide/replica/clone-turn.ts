@@ -28,6 +28,11 @@ function isAhead({ name, data }: Member, me: string): boolean {
   return data.kornak?.healing?.rung === 'clone' && (data.state !== 'running' || name < me);
 }
 
+/** A member that was only restarting waits for those before it, and two members must never wait for each other. */
+function keepsTurn({ first }: CloneTurn, member: Member, me: string): boolean {
+  return member.name === first?.name && (first.hasBegun || isAhead(member, me));
+}
+
 function hasFailed({ data }: Member): boolean {
   const { rung, tries = 0, why } = data.kornak?.healing ?? {};
   return (rung === 'clone' && tries > 1) || lacksSpace(why) || data.state.endsWith('failed');
@@ -37,7 +42,8 @@ function hasFailed({ data }: Member): boolean {
 function turnOf({ obs, nowMs }: Context, before: CloneTurn, { name, data }: Member): CloneTurn {
   const isAdvancing = obs.peers.get(name)?.isAdvancing === true;
   const isSame = before.first?.name === name && before.first.state === data.state && !isAdvancing;
-  return isSame ? before : { ...before, first: { name, state: data.state, advancedMs: nowMs } };
+  const hasBegun = data.state === 'creating replica' || (before.first?.name === name && before.first.hasBegun);
+  return isSame ? before : { ...before, first: { name, state: data.state, advancedMs: nowMs, hasBegun } };
 }
 
 /** Diverged data, or a clone that has never streamed, is not worth keeping in service. */
@@ -57,7 +63,7 @@ export function cloneTurn(ctx: Context, cause: Reclone['cause']): TurnVerdict {
   const asked = mem.cloneTurn ?? { askedMs: nowMs, first: undefined };
   const candidates = cause === 'broken' ? others : others.filter((member) => !hasFailed(member));
   const first =
-    candidates.find(({ name }) => name === asked.first?.name) ?? candidates.find((member) => isAhead(member, me));
+    candidates.find((member) => keepsTurn(asked, member, me)) ?? candidates.find((member) => isAhead(member, me));
   if (first === undefined) {
     const why = 'checking whether another standby is being cloned';
     return nowMs - asked.askedMs < SETTLE_MS ? { kind: 'wait', why, turn: asked } : { kind: 'go' };

@@ -55,10 +55,15 @@ export function healthyVoters({ members, sync }: ClusterView): readonly Member[]
 }
 
 /** A TLS handshake needs large packets too, so an accepted connection has to be enough. */
-function answers({ obs, primary }: Context, name: string): boolean {
+export function answers({ obs, primary }: Context, name: string): boolean {
   const answer = obs.peers.get(name);
   if (answer?.kind !== 'seen') return answer?.wasConnected === true;
   return answer.value.state === 'running' && answer.value.timeline === primary?.timeline;
+}
+
+/** It has answered, or has not been asked yet. */
+export function mayAnswer(ctx: Context, name: string): boolean {
+  return !ctx.obs.peers.has(name) || answers(ctx, name);
 }
 
 /** A member that these voters could elect. */
@@ -111,9 +116,14 @@ export function noteLink(ctx: Context): LinkWatch {
   });
 }
 
-/** The synchronous standbys, while the link is in doubt. */
-export function successorsToAsk({ mem: { link, probedMs }, nowMs }: Context): readonly PeerAddress[] {
-  if (link.doubt === undefined || link.view === undefined || nowMs - probedMs < LIMITS.probeEveryMs / 2) return [];
+/** The synchronous standbys, while the link is in doubt or their logins are refused. */
+export function successorsToAsk({ mem: { link, lockedOutMs, probedMs }, nowMs }: Context): readonly PeerAddress[] {
+  if (
+    (link.doubt ?? lockedOutMs) === undefined ||
+    link.view === undefined ||
+    nowMs - probedMs < LIMITS.probeEveryMs / 2
+  )
+    return [];
   return healthyVoters(link.view).flatMap(({ name, data: { apiUrl } }) =>
     apiUrl === undefined ? [] : [{ name, apiUrl }],
   );
@@ -123,7 +133,7 @@ export function successorsToAsk({ mem: { link, probedMs }, nowMs }: Context): re
 export function needsItsVoters(ctx: Context): boolean {
   const { doubt, view } = ctx.mem.link;
   if (doubt === undefined || view === undefined) return false;
-  const possible = healthyVoters(view).filter(({ name }) => !ctx.obs.peers.has(name) || answers(ctx, name));
+  const possible = healthyVoters(view).filter(({ name }) => mayAnswer(ctx, name));
   return successorAmong(ctx, view, possible) !== undefined;
 }
 

@@ -5,7 +5,7 @@ import type { Member } from '../../model/cluster.ts';
 import { streamRefusal } from '../../model/fitness.ts';
 import { isSameName } from '../../sync/sync-names.ts';
 import type { Context } from '../context.ts';
-import { healthyVoters, mayResign, STANDBYS_MIN, successorAmong } from './broken-link.ts';
+import { answers, healthyVoters, mayAnswer, mayResign, STANDBYS_MIN, successorAmong } from './broken-link.ts';
 
 /** A refusal that was reported before pg_hba.conf was repaired is withdrawn within this time. */
 const LASTS_MS = 3_000;
@@ -20,7 +20,7 @@ function isRefusedElsewhere({ data }: Member, me: string): boolean {
   return data.kornak?.refusedLogins?.some(({ purpose, server }) => purpose === 'replication' && server !== me) === true;
 }
 
-/** Defined while no member streams from this primary, at least two report that it refuses them, and a voter could take over. */
+/** Defined while no member streams from this primary, at least two report that it refuses them, and one of those could take over. */
 export function lockout(ctx: Context): Lockout | undefined {
   const { held, primary, view, me } = ctx;
   if (held === undefined || primary === undefined || view === undefined) return undefined;
@@ -30,7 +30,8 @@ export function lockout(ctx: Context): Lockout | undefined {
   if (refused.length < STANDBYS_MIN || refused.some((member) => isRefusedElsewhere(member, me))) return undefined;
   const isConnected = ({ name }: Member): boolean => primary.senders.some((sender) => isSameName(sender.name, name));
   if (view.members.some((member) => isConnected(member)) || !mayResign(ctx, primary, view)) return undefined;
-  const successor = successorAmong(ctx, view, healthyVoters(view));
+  const voters = healthyVoters(view).filter((member) => refused.includes(member) && mayAnswer(ctx, member.name));
+  const successor = successorAmong(ctx, view, voters);
   return successor === undefined ? undefined : { successor, standbys: refused.map(({ name }) => name) };
 }
 
@@ -40,5 +41,6 @@ export function noteLockout(ctx: Context): number | undefined {
 
 export function lastingLockout(ctx: Context): Lockout | undefined {
   const { mem, nowMs } = ctx;
-  return nowMs - (mem.lockedOutMs ?? nowMs) >= LASTS_MS ? lockout(ctx) : undefined;
+  const found = nowMs - (mem.lockedOutMs ?? nowMs) >= LASTS_MS ? lockout(ctx) : undefined;
+  return found !== undefined && answers(ctx, found.successor) ? found : undefined;
 }

@@ -6,12 +6,14 @@ import { LIMITS } from '../limits.ts';
 import { asDebug } from '../problem-ruling.ts';
 import { lostFilesProblem } from './own-fitness.ts';
 
-/** Without a successor, the open files of a primary may be the only copy of its data. Replaced files are damaged by every write. */
+/**
+ * Without a successor, the open files of a primary may be the only copy of its data. Replaced files are damaged by every write.
+ * A primary that lacks only one database is left to H20, which first lets a standby receive the other databases' commits.
+ */
 function mayKeepRunning(ctx: Context): boolean {
   const { postmaster, lostFiles } = ctx.obs.postgres;
-  return (
-    postmaster !== undefined && ctx.held !== undefined && lostFiles?.isReplaced === false && !isFailoverPossible(ctx)
-  );
+  if (postmaster === undefined || ctx.held === undefined || lostFiles?.isReplaced !== false) return false;
+  return lostFiles.isOneDatabase === true || !isFailoverPossible(ctx);
 }
 
 /** The memory that makes a leader resign. H30 then releases its lock. */

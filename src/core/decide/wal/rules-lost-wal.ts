@@ -117,7 +117,10 @@ function stayDown(ctx: Context, laterRules: LaterRules): Ruling | undefined {
   if (problem === undefined || controlOf(ctx) === undefined) return undefined;
   const job = nextJob(ctx, laterRules);
   if (!recovers(job)) return undefined;
-  const isWaitOver = held !== undefined || forcedCandidate(view) !== undefined || lossWaitMs(ctx) === 0;
+  // A start would end the record of lost files, and that member's vote says nothing.
+  const isForced =
+    ctx.mem.walLoss === undefined ? forcedCandidate(view) === ctx.me : forcedCandidate(view) !== undefined;
+  const isWaitOver = held !== undefined || isForced || lossWaitMs(ctx) === 0;
   if (isWaitOver && job?.kind === 'startStandby' && job.follow === undefined) return undefined;
   return { ...asError(problem), wakeInMs: LIMITS.primaryQuietMs };
 }

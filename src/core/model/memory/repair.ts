@@ -6,7 +6,9 @@ import type { Lsn } from '../lsn.ts';
 export interface CloneTurn {
   readonly askedMs: number;
   /** The member that goes first, and its last sign of progress. */
-  readonly first: { readonly name: string; readonly state: string; readonly advancedMs: number } | undefined;
+  readonly first:
+    | { readonly name: string; readonly state: string; readonly advancedMs: number; readonly hasBegun: boolean }
+    | undefined;
 }
 
 /** Creating and repairing the data directory: bootstrap, clone, crash recovery and rewind. */

@@ -45,6 +45,8 @@ export interface ServerMemory {
   readonly startingSinceMs: number | undefined;
   /** Since when the postmaster has been gone. */
   readonly goneMs: number | undefined;
+  /** Since when every look at the data directory has failed. */
+  readonly dataUnreadableMs: number | undefined;
   /** PostgreSQL has accepted this agent's login at least once. */
   readonly wasLetIn: boolean;
   /** Why PostgreSQL refuses the login, if it has never accepted it. */
@@ -84,6 +86,7 @@ export function initialServerMemory(nowMs: number): ServerMemory {
     startTries: 0,
     startingSinceMs: undefined,
     goneMs: undefined,
+    dataUnreadableMs: undefined,
     wasLetIn: false,
     loginRefused: undefined,
     answeredMs: nowMs,

@@ -13,6 +13,8 @@ const LOCKED = `SELECT objid::text AS oid FROM pg_locks
   WHERE locktype = 'object' AND classid = 'pg_database'::regclass AND mode = 'AccessExclusiveLock' AND granted`;
 
 export class DatabaseFiles {
+  /** The result of the last check. */
+  lost: LostFiles | undefined;
   /** What was missing at the first check as a primary may be missing on every member, and must not end each of them in turn. */
   #inherited: ReadonlySet<unknown> | undefined;
   #dueMs = 0;
@@ -23,15 +25,19 @@ export class DatabaseFiles {
   }
 
   /** Does nothing unless a check is due. */
-  async check(sql: Sql, deadline: Deadline): Promise<LostFiles | undefined> {
+  async check(sql: Sql, deadline: Deadline): Promise<void> {
     const nowMs = deadline.clock.bootMs();
-    if (nowMs < this.#dueMs) return undefined;
+    if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + EVERY_MS;
+    this.lost = await this.#findLoss(sql, deadline);
+  }
+
+  async #findLoss(sql: Sql, deadline: Deadline): Promise<LostFiles | undefined> {
     const suspects = await this.#missing(sql, deadline);
     if (suspects.size === 0) return undefined;
     const locked = new Set((await sql.query(LOCKED, deadline)).map(({ oid }) => oid));
     const lost = [...(await this.#missing(sql, deadline))].find(([oid]) => suspects.has(oid) && !locked.has(oid));
-    return lost && { detail: `the directory of database "${lost[1]}" is gone`, isReplaced: false };
+    return lost && { detail: `the directory of database "${lost[1]}" is gone`, isReplaced: false, isOneDatabase: true };
   }
 
   /** The names by OID. */

@@ -29,6 +29,7 @@ export async function readLostFiles(place: Place): Promise<LostFilesRecord | und
   return {
     detail: textField(record, 'detail') ?? 'files are gone',
     isReplaced: record['isReplaced'] === true,
+    ...(record['isOneDatabase'] === true && { isOneDatabase: true }),
     postmaster: { pid: numberIn('postmaster', 'pid'), startTicks: numberIn('postmaster', 'startTicks') },
     controlFile: {
       inode: numberIn('controlFile', 'inode'),

@@ -18,7 +18,7 @@ import { pidFrom } from '../../access/processes/find-postmaster.ts';
 import { ESSENTIAL_ENTRIES } from '../../disk/look.ts';
 import type { DirectoryFacts } from '../../disk/protocol.ts';
 import { DatabaseFiles } from './database-files.ts';
-import { isSameFile, lostBetween, overwrittenBetween } from './lost-files.ts';
+import { gravityOf, isSameFile, lostBetween, overwrittenBetween } from './lost-files.ts';
 import { type LostFilesRecord, readLostFiles, saveLostFiles } from './lost-files-record.ts';
 
 const ACTIONS = {
@@ -35,6 +35,8 @@ interface Watched {
   readonly watchers: readonly FSWatcher[];
   /** A job is stopping it, and whoever asked for that may exchange the directory as soon as it has exited. */
   isStopping: boolean;
+  /** This agent has seen its files before the loss, and so can tell when they are back. */
+  hasFinding?: true;
   primarySinceMs?: number;
   control?: ControlData;
 }
@@ -57,7 +59,9 @@ export class LostFilesWatch {
   }
 
   get found(): LostFiles | undefined {
-    return this.#record && { detail: this.#record.detail, isReplaced: this.#record.isReplaced };
+    if (this.#record === undefined) return undefined;
+    const { detail, isReplaced, isOneDatabase } = this.#record;
+    return { detail, isReplaced, ...(isOneDatabase && { isOneDatabase }) };
   }
 
   /** Reads the record of an earlier agent. Call it before the first look. */
@@ -76,7 +80,12 @@ export class LostFilesWatch {
     const isRunning = isSameProcess(watched.postmaster, postmaster);
     // The loss can crash the server before the agent looks. In maintenance mode, an operator may have stopped it first.
     const hasJustCrashed = postmaster === undefined && !watched.isStopping && !isPauseNoted(this.#options);
-    if (isRunning || hasJustCrashed) this.#report(watched.postmaster, lostBetween(watched.facts, facts));
+    // An exit removes postmaster.pid, so its absence is then no sign of a replacement.
+    const pidFile = facts.pidFile ?? (isRunning ? undefined : watched.facts.pidFile);
+    const lost = lostBetween(watched.facts, { ...facts, ...(pidFile !== undefined && { pidFile }) });
+    if (isRunning || hasJustCrashed) this.#report(watched.postmaster, lost);
+    const areBack = (lost ?? this.#databases.lost) === undefined && this.#record?.isReplaced === false;
+    if (isRunning && areBack && watched.hasFinding) this.#keep(undefined);
     if (!isRunning) this.close();
   }
 
@@ -106,7 +115,8 @@ export class LostFilesWatch {
   /** Takes a connection that has just answered. A lost connection or a timeout is for the health checks to report. */
   readonly checkDatabases = async (sql: Sql, postmaster: PostmasterId, deadline: Deadline): Promise<void> => {
     try {
-      this.#report(postmaster, await this.#databases.check(sql, deadline));
+      await this.#databases.check(sql, deadline);
+      this.#report(postmaster, this.#databases.lost);
     } catch (error) {
       if (isRejection(error)) this.#warn('databases', error);
     }
@@ -115,11 +125,13 @@ export class LostFilesWatch {
   close(): void {
     for (const watcher of this.#watched?.watchers ?? []) watcher.close();
     this.#watched = undefined;
+    this.#databases.lost = undefined;
   }
 
-  /** Takes a finding about a running server. The first one is kept, unless a later one shows a replacement. */
+  /** Takes a finding about a running server. The first one is kept, unless a later one is graver. */
   #report(postmaster: PostmasterId, lost: LostFiles | undefined): void {
-    if (lost === undefined || (this.#record !== undefined && (this.#record.isReplaced || !lost.isReplaced))) return;
+    if (lost === undefined || (this.#record !== undefined && gravityOf(lost) <= gravityOf(this.#record))) return;
+    if (this.#watched !== undefined && this.#record === undefined) this.#watched.hasFinding = true;
     this.#keep({ ...lost, postmaster, controlFile: this.#facts?.controlFile });
     this.#onChange('the running server has lost files');
   }

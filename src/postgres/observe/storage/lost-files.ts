@@ -25,6 +25,10 @@ function isReplaced(before: Look, now: Look): boolean {
   return pidOf(now) !== pidOf(before) || (now.hasBackupLabel && !before.hasBackupLabel);
 }
 
+export function gravityOf({ isReplaced: isOtherCopy, isOneDatabase }: LostFiles): number {
+  return Number(isOtherCopy) - Number(isOneDatabase === true);
+}
+
 /** `before` was taken while the same server was running. */
 export function lostBetween(before: Look, now: Look): LostFiles | undefined {
   if (isReplaced(before, now)) return { detail: 'it now holds another copy of a cluster', isReplaced: true };
