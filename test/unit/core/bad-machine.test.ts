@@ -271,8 +271,7 @@ describe('a primary whose pg_hba.conf refuses its standbys', () => {
     ofB: Refusals,
     ofC: Refusals,
     mem: Partial<Memory> = { lockedOutMs: LONG_AGO_MS },
-    senders = [sender('x')],
-    answer: PeerAnswer = seen(peerStatus(), NOW_MS),
+    { senders = [sender('x')], answer = seen(peerStatus(), NOW_MS) as PeerAnswer } = {},
   ) {
     const members = [
       reporting('a', {}, { role: 'primary' }),
@@ -292,7 +291,7 @@ describe('a primary whose pg_hba.conf refuses its standbys', () => {
   });
 
   test('stays if its successor does not answer', () => {
-    expect(decided(mine, mine, undefined, undefined, unknown('no answer'))).not.toContain('fence');
+    expect(decided(mine, mine, undefined, { answer: unknown('no answer') })).not.toContain('fence');
   });
 
   test('stays if the successor would refuse them too, only one is refused, or one still streams', () => {
@@ -300,7 +299,7 @@ describe('a primary whose pg_hba.conf refuses its standbys', () => {
     expect(decided(mine, [...mine, refusal('b')])).not.toContain('fence');
     expect(decided(password, password)).not.toContain('fence');
     expect(decided(mine, [])).not.toContain('fence');
-    expect(decided(mine, mine, undefined, [sender('c')])).not.toContain('fence');
+    expect(decided(mine, mine, undefined, { senders: [sender('c')] })).not.toContain('fence');
   });
 });
 

@@ -57,6 +57,10 @@ function notePause({ pause }: Memory, obs: Observation): Memory['pause'] {
   return changed(pause, { downByUs: gone && !hasFailed && (pause.downByUs || jobStopsServer(obs)) });
 }
 
+function noteUnreadable({ dataUnreadableMs }: Memory, { postgres, nowMs }: Observation): number | undefined {
+  return postgres.data.kind === 'unreadable' ? (dataUnreadableMs ?? nowMs) : undefined;
+}
+
 function noteServer(mem: Memory, obs: Observation): Memory {
   const { postgres } = obs;
   const answered = postgres.sql.kind === 'seen';
@@ -67,7 +71,7 @@ function noteServer(mem: Memory, obs: Observation): Memory {
     wasLetIn: mem.wasLetIn || answered,
     loginRefused: loginRefusal(mem, postgres, answered),
     pause: notePause(mem, obs),
-    dataUnreadableMs: postgres.data.kind === 'unreadable' ? (mem.dataUnreadableMs ?? obs.nowMs) : undefined,
+    dataUnreadableMs: noteUnreadable(mem, obs),
     startingSinceMs: busy ? (mem.startingSinceMs ?? obs.nowMs) : undefined,
     // A long recovery can succeed after its job has ended.
     ...(answered && { answeredMs: obs.nowMs, startTries: 0 }),

@@ -77,16 +77,13 @@ export class LostFilesWatch {
     this.#review(facts, postmaster);
     const watched = this.#watched;
     if (watched === undefined) return;
-    const isRunning = isSameProcess(watched.postmaster, postmaster);
+    if (isSameProcess(watched.postmaster, postmaster)) return this.#compareRunning(watched, facts);
     // The loss can crash the server before the agent looks. In maintenance mode, an operator may have stopped it first.
     const hasJustCrashed = postmaster === undefined && !watched.isStopping && !isPauseNoted(this.#options);
     // An exit removes postmaster.pid, so its absence is then no sign of a replacement.
-    const pidFile = facts.pidFile ?? (isRunning ? undefined : watched.facts.pidFile);
-    const lost = lostBetween(watched.facts, { ...facts, ...(pidFile !== undefined && { pidFile }) });
-    if (isRunning || hasJustCrashed) this.#report(watched.postmaster, lost);
-    const areBack = (lost ?? this.#databases.lost) === undefined && this.#record?.isReplaced === false;
-    if (isRunning && areBack && watched.hasFinding) this.#keep(undefined);
-    if (!isRunning) this.close();
+    const { pidFile = '' } = watched.facts;
+    if (hasJustCrashed) this.#report(watched.postmaster, lostBetween(watched.facts, { pidFile, ...facts }));
+    this.close();
   }
 
   /** Takes each observation. A server is watched from its first answer on. */
@@ -126,6 +123,12 @@ export class LostFilesWatch {
     for (const watcher of this.#watched?.watchers ?? []) watcher.close();
     this.#watched = undefined;
     this.#databases.lost = undefined;
+  }
+
+  #compareRunning(watched: Watched, facts: DirectoryFacts): void {
+    const lost = lostBetween(watched.facts, facts) ?? this.#databases.lost;
+    if (lost !== undefined) this.#report(watched.postmaster, lost);
+    else if (watched.hasFinding && this.#record?.isReplaced === false) this.#keep(undefined);
   }
 
   /** Takes a finding about a running server. The first one is kept, unless a later one is graver. */
