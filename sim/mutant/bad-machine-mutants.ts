@@ -102,7 +102,7 @@ export const BAD_MACHINE_MUTANTS: readonly Mutant[] = [
     'unreadable-leader-keeps-lock',
     'the release by a leader that is down and cannot read its data',
     { faults: ['unreadable', 'postgres-kill'] },
-    (seen, memory) => [seen, { ...memory, goneMs: undefined }],
+    (seen, memory) => [seen, { ...memory, dataUnreadableMs: undefined }],
   ),
   mutant(
     'hung-shutdown-keeps-lock',
