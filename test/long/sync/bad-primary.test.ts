@@ -1,5 +1,5 @@
 // A fault of the primary's machine that stays must not cost the standbys their data or their place in /sync.
-import { readdir, readFile, rm } from 'node:fs/promises';
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { DatabaseFiles } from '../../../src/postgres/observe/storage/database-files.ts';
@@ -55,15 +55,15 @@ test('databases that are created and dropped all the time are no lost files, but
 test('a primary whose pg_hba.conf refuses both standbys hands over, and loses no commit', async () => {
   const primary = await protectedPrimary();
   const writer = await startWriter(cluster);
-  const rules = ['local all all scram-sha-256', 'host all all 127.0.0.0/8 scram-sha-256'];
-  const applyRules = async (hba: readonly string[]): Promise<void> => {
-    await primary.edit({ postgresql: { pg_hba: hba } });
-    primary.signal('SIGHUP');
-    const file = join(primary.dataDir, 'pg_hba.conf');
-    const hasReplication = async () => (await readFile(file, 'utf8')).includes('host replication');
-    await until('pg_hba.conf is written', async () => (await hasReplication()) === hba.length > rules.length);
-  };
-  await applyRules(rules);
+  // The agent would repair a file that it manages.
+  const reloads = async () => (await primary.log()).split('the configuration was reloaded').length;
+  const reloadsBefore = await reloads();
+  await primary.edit({ postgresql: { pg_hba: null } });
+  primary.signal('SIGHUP');
+  await until('the agent has reloaded', async () => (await reloads()) > reloadsBefore);
+  const file = join(primary.dataDir, 'pg_hba.conf');
+  const rules = await readFile(file, 'utf8');
+  await writeFile(file, rules.replaceAll(/^host +replication .*$/gm, ''));
   await primary.sql('checkpoint');
   const logged = (await primary.log()).length;
   // The crash of one process is followed by a restart in place, after which the standbys must log in again.
@@ -74,14 +74,14 @@ test('a primary whose pg_hba.conf refuses both standbys hands over, and loses no
   expect((await primary.log()).slice(logged)).toContain('KN8241');
   expect((await cluster.healthy(120_000)).name).toBe(successor.name);
   expect(await writer.lost(), LOST_COMMIT).toEqual([]);
-  await applyRules([...rules, 'host replication replicator 127.0.0.0/8 scram-sha-256']);
 });
 
 test('two standbys that lack WAL are cloned one after the other, and both recover', async () => {
   const primary = await protectedPrimary();
   const standbys = cluster.others(primary);
   const before = await Promise.all(standbys.map((member) => oldCopies(member)));
-  await Promise.all(standbys.map((member) => member.shutDown()));
+  for (const member of standbys) member.signal('SIGTERM');
+  await Promise.all(standbys.map((member) => member.exited()));
   await primary.sql('create table filler (id int)', [], 60_000);
   for (let segment = 0; segment < 12; segment += 1)
     await primary.sql('insert into filler values (1); select pg_switch_wal(); checkpoint', [], 60_000);
