@@ -56,22 +56,21 @@ test('a primary whose pg_hba.conf refuses both standbys hands over, and loses no
   const primary = await protectedPrimary();
   const writer = await startWriter(cluster);
   // The agent would repair a file that it manages.
-  const reloads = async () => (await primary.log()).split('the configuration was reloaded').length;
-  const reloadsBefore = await reloads();
+  const logged = (await primary.log()).length;
+  const newLog = async () => (await primary.log()).slice(logged);
   await primary.edit({ postgresql: { pg_hba: null } });
   primary.signal('SIGHUP');
-  await until('the agent has reloaded', async () => (await reloads()) > reloadsBefore);
+  await until('the change is applied', async () => /tested the settings[^]*applying the changed/.test(await newLog()));
   const file = join(primary.dataDir, 'pg_hba.conf');
   const rules = await readFile(file, 'utf8');
   await writeFile(file, rules.replaceAll(/^host +replication .*$/gm, ''));
   await primary.sql('checkpoint');
-  const logged = (await primary.log()).length;
   // The crash of one process is followed by a restart in place, after which the standbys must log in again.
   const [walWriter] = await primary.sql(`select pid from pg_stat_activity where backend_type = 'walwriter'`);
   process.kill(Number(walWriter?.['pid']), 'SIGKILL');
   const successor = await cluster.primary(60_000, primary);
   await writer.acknowledges();
-  expect((await primary.log()).slice(logged)).toContain('KN8241');
+  expect(await newLog()).toContain('KN8241');
   expect((await cluster.healthy(120_000)).name).toBe(successor.name);
   expect(await writer.lost(), LOST_COMMIT).toEqual([]);
 });
