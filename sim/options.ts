@@ -105,6 +105,8 @@ export interface BadMachine {
   readonly backlogMs?: number;
   /** The primary has removed WAL that both standbys need, and there is no archive. */
   readonly lacksWal?: boolean;
+  /** An operator asks for a reinit of the synchronous standby just after the first fault. */
+  readonly reinitializesVoter?: boolean;
   /** The faults are no reason for a change of leader. */
   readonly keepsPrimary?: true;
 }

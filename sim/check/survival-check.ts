@@ -31,6 +31,7 @@ interface Trial {
   readonly lastFaultInMs: number;
   readonly backlogMs: number;
   readonly keepsPrimary: boolean;
+  readonly beganAsPrimary: boolean;
 }
 
 export class SurvivalCheck {

@@ -14,16 +14,23 @@ export interface Failure {
   readonly faults: readonly LastingFault[];
   /** The bad machine was the last leader, and has not become a standby. */
   readonly isPrimary: boolean;
+  /** It was the primary when its faults began. */
+  readonly beganAsPrimary: boolean;
   /** Commits are being acknowledged. */
   readonly isServing: boolean;
   /** The bad machine acknowledged commits while /sync listed no standby, and none has been listed since. */
   readonly wasAlone: boolean;
 }
 
-function isRefusedOrCutOff({ cluster: { network }, victim, healthy }: Failure): boolean {
-  const isCutOff = ({ name }: SimMember): boolean =>
-    !network.isOpen(name, victim.name) || !network.isOpen(victim.name, name);
-  return refusesLogins(victim.host.disk) || healthy.some((member) => isCutOff(member));
+function isOneCutOff({ cluster: { network }, victim, healthy }: Failure): boolean {
+  return healthy.some(({ name }) => !network.isOpen(name, victim.name) || !network.isOpen(victim.name, name));
+}
+
+/** Its standbys left /sync before two of them could report the refusal. */
+function refusesLoginsAlone(failure: Failure): boolean {
+  const { cluster, victim, isPrimary, beganAsPrimary } = failure;
+  const isAlone = isPrimary && cluster.ledger.sync.voters.length === 0;
+  return isAlone && refusesLogins(victim.host.disk) && (!beganAsPrimary || isOneCutOff(failure));
 }
 
 function hasSentGarbageUnreported({ cluster: { store, keys }, victim, healthy }: Failure): boolean {
@@ -36,7 +43,8 @@ const EXCEPTIONS = {
   'primary keeps crashing': ({ isPrimary, faults }) => isPrimary && faults.includes('crash-loop'),
   'garbage from a silent primary': hasSentGarbageUnreported,
   'one standby cannot reach the primary': (failure) =>
-    failure.isPrimary && failure.isServing && isRefusedOrCutOff(failure),
+    failure.isPrimary && failure.isServing && (refusesLogins(failure.victim.host.disk) || isOneCutOff(failure)),
+  'refuses logins, and is already alone': refusesLoginsAlone,
   'commits wait for both standbys': ({ cluster: { options, ledger }, victim }) =>
     options.synchronousNodeCount > 1 && ledger.sync.voters.includes(victim.name),
 } as const satisfies Readonly<Record<string, (failure: Failure) => boolean>>;

@@ -88,6 +88,10 @@ function planWork(cluster: Cluster, chance: Chance): void {
   else member?.agent?.askToReinitialize({ force: false, fromLeader: false });
 }
 
+function reinitializeVoter(cluster: Cluster): void {
+  memberIn(cluster, 'voter')?.agent?.askToReinitialize({ force: false, fromLeader: false });
+}
+
 /** What happens to the healthy members. A given list of faults comes without anything else unless that is given too. */
 function drawCircumstances({ options }: Cluster, chance: Chance, given: BadMachine, isPrimary: boolean): Circumstances {
   if (given.faults !== undefined)
@@ -123,13 +127,16 @@ function begin(cluster: Cluster, chance: Chance, given: BadMachine, check: Survi
   if (victim === undefined || primary === undefined)
     return cluster.checker.fail('A12', 'the cluster did not stay healthy');
   const healthy = cluster.members.filter((each) => each !== victim);
-  const { backlogMs, hasWork, lacksWal } = drawCircumstances(cluster, chance, given, primary.host === victim.host);
+  const beganAsPrimary = primary.host === victim.host;
+  const { backlogMs, hasWork, lacksWal } = drawCircumstances(cluster, chance, given, beganAsPrimary);
   if (backlogMs > 0) buildBacklog(primary, healthy, backlogMs);
   if (hasWork) cluster.agenda.after(chance.between(0, 2 * LEAD_MS), () => planWork(cluster, chance));
+  if (given.reinitializesVoter === true) cluster.agenda.after(LEAD_MS + 500, () => reinitializeVoter(cluster));
   if (lacksWal) leaveStandbysBehind(cluster, primary);
   const faults = given.faults ?? drawFaults(chance);
   const lastFaultInMs = scheduleFaults({ cluster, chance, victim }, faults, given.faults === undefined);
-  check.begin({ victim, healthy, faults, lastFaultInMs, backlogMs, keepsPrimary: given.keepsPrimary === true });
+  const keepsPrimary = given.keepsPrimary === true;
+  check.begin({ victim, healthy, faults, lastFaultInMs, backlogMs, keepsPrimary, beganAsPrimary });
 }
 
 export function breakOneMachine(cluster: Cluster, chance: Chance, given: BadMachine): SurvivalCheck {

@@ -46,6 +46,13 @@ function withoutReports(
   }));
 }
 
+function withoutVoters(seen: Observation): Observation {
+  const { cluster } = seen;
+  if (cluster.kind !== 'seen') return seen;
+  const sync = { ...cluster.value.sync, value: { ...cluster.value.sync.value, voters: [] } };
+  return { ...seen, cluster: { ...cluster, value: { ...cluster.value, sync } } };
+}
+
 /** Every member seems to be at a clone that makes progress. */
 function withEndlessClones(seen: Observation): Observation {
   const peers = new Map([...seen.peers].map(([name, answer]) => [name, { ...answer, isAdvancing: true }]));
@@ -103,6 +110,12 @@ export const BAD_MACHINE_MUTANTS: readonly Mutant[] = [
     'the release by a leader that is down and cannot read its data',
     { faults: ['unreadable', 'postgres-kill'] },
     (seen, memory) => [seen, { ...memory, dataUnreadableMs: undefined }],
+  ),
+  mutant(
+    'successor-stopped-for-reinit',
+    'the wait of a synchronous standby that is to be reinitialized while the primary is down',
+    { faults: ['start-fails', 'backend-crash'], backlogMs: 20_000, reinitializesVoter: true },
+    (seen, memory) => [memory.reclone === undefined ? seen : withoutVoters(seen), memory],
   ),
   mutant(
     'hung-shutdown-keeps-lock',

@@ -12,3 +12,11 @@ test(`the other two machines serve in ${SEEDS} seeds`, { timeout: NO_TIMEOUT }, 
   // An exception that is too wide would excuse every failure.
   expect(summary.survival.outcomes['served']).toBeGreaterThan(0.9 * SEEDS);
 });
+
+test.each([
+  [2_001_944, 'a primary that refused every login dropped its replaying successor'],
+  [2_010_635, 'a leader did not count the vote of a standby that was about to be reinitialized'],
+  [2_010_752, 'a reinit stopped the only successor'],
+])('seed %i: %s', { timeout: NO_TIMEOUT }, async (seed) => {
+  expect(await simulateSeeds(seed, 1)).toMatchObject({ violations: [], survival: { outcomes: { served: 1 } } });
+});

@@ -232,6 +232,19 @@ describe('standbys that must be cloned', () => {
   });
 });
 
+test('a synchronous standby is not stopped for a reinit while the primary is down', () => {
+  const reclone = { cause: 'reinitialize', why: 'requested by an operator', fromLeader: false } as const;
+  const jobWith = (state: MemberData['state'], voter: string) => {
+    const members = [reporting('a'), reporting('b', {}, { role: 'primary', state }), reporting('c')];
+    const server = standby({ upstream: { host: 'b', port: 5432 } });
+    const cluster = synchronous('b', [voter], { members });
+    return jobOf(decide(observation({ postgres: server, cluster }), memory({ role: 'replica', reclone })))?.kind;
+  };
+  // The leader's key still says "running" in the first moment after a crash.
+  expect([jobWith('start failed', 'a'), jobWith('running', 'a')]).not.toContain('stop');
+  expect(jobWith('running', 'c')).toBe('stop');
+});
+
 describe('a primary that refuses every login', () => {
   const health = { ...NO_HEALTH, server: { ...NO_SERVER_HEALTH, rejects: true } };
   const REJECTED = { answeredMs: NOW_MS - 90_000, votersMissedMs: NOW_MS - 80_000 };

@@ -14,7 +14,7 @@ import { healing } from '../replica/healing.ts';
 const SPARE_WAIT_MS = 5_000;
 
 /** /sync lists this member under the current leader. */
-function isVoterOfLeader(ctx: Context): boolean {
+export function isVoterOfLeader(ctx: Context): boolean {
   const { leader, view } = ctx;
   if (leader === undefined || view === undefined || leader.name === ctx.me || ctx.held !== undefined) return false;
   const sync = view.sync.value;

@@ -8,11 +8,11 @@ import { judgeDivergence, localEndOf } from '../../recovery/divergence.ts';
 import { troubleProblem } from '../../recovery/trouble.ts';
 import { whomToFollow } from '../../topology/whom-to-follow.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
-import { startJob } from '../context.ts';
+import { leaderServes, startJob } from '../context.ts';
 import { cloneTurn } from './clone-turn.ts';
 import { healing, isVoter, recordedHere } from './healing.ts';
 import { leaderLine } from './leader-line.ts';
-import { endLeavingSync, leaveSyncFirst, leaveSyncForRepair } from '../leader/leave-sync.ts';
+import { endLeavingSync, isVoterOfLeader, leaveSyncFirst, leaveSyncForRepair } from '../leader/leave-sync.ts';
 import { suspected } from '../failover/suspicion.ts';
 import { LIMITS } from '../limits.ts';
 import { repairSource } from './repair-source.ts';
@@ -111,8 +111,9 @@ function stopForRepair(ctx: Context): Ruling | undefined {
 
 /** A synchronous standby is replaced first. If the leader fails meanwhile, the election needs its vote. */
 function stopForReinitialize(ctx: Context, reason: string): Ruling | undefined {
-  if (suspected(ctx) !== undefined && ctx.standby !== undefined) return undefined;
-  const leaving = ctx.standby?.receiver?.status === 'streaming' ? leaveSyncFirst(ctx, 'reinitialize') : undefined;
+  const mayBeNeeded = suspected(ctx) !== undefined || (isVoterOfLeader(ctx) && !leaderServes(ctx));
+  if (mayBeNeeded && ctx.standby !== undefined) return undefined;
+  const leaving = ctx.standby && leaveSyncFirst(ctx, 'reinitialize');
   return leaving ?? { ...stopToReclone(ctx, 'immediate', reason), memory: endLeavingSync(ctx) };
 }
 

@@ -1,6 +1,7 @@
 // Detects what prevents the local PostgreSQL from serving as primary, and finds healthier members.
 import { unionOf } from '../../election/election.ts';
 import { bytesBehind, clusterTimeline } from '../../election/remembered.ts';
+import { containsName } from '../../election/union.ts';
 import type { ClusterView, Member } from '../../model/cluster.ts';
 import type { VolumeHealth } from '../../model/health.ts';
 import { LSN_ZERO, type WalPosition } from '../../model/lsn.ts';
@@ -150,9 +151,7 @@ export function betterOff(ctx: Context, unfit: Unfit): readonly Member[] {
   const union = unionOf(view);
   if (union.length === 0) return fit;
   const isVoter = ({ name }: Member): boolean => union.some((voter) => voter.toLowerCase() === name.toLowerCase());
-  const voting = members.filter(
-    (member) => member.name !== ctx.me && member.data.state === 'running' && isVoter(member),
-  );
+  const voting = members.filter((member) => member.name !== ctx.me && isUp(view, member) && isVoter(member));
   return voting.length > view.sync.value.quorum ? fit.filter(isVoter) : [];
 }
 
@@ -164,8 +163,15 @@ function isFreeOf({ held, mem, obs }: Context, { check }: Unfit, { data: { korna
   return mem.askedCheck !== undefined && kornak.passedCheck === mem.askedCheck.id;
 }
 
-function couldLead(ctx: Context, view: ClusterView, { name, data }: Member): boolean {
-  if (name === ctx.me || data.state !== 'running' || ['primary', 'uninitialized'].includes(data.role)) return false;
+/** A reinit shows as `creating replica` from the request on, but a synchronous standby keeps running while it may be needed. */
+function isUp({ sync }: ClusterView, { name, data: { state, xlogLocation } }: Member): boolean {
+  if (state !== 'creating replica') return state === 'running';
+  return xlogLocation !== undefined && containsName(sync.value.voters, name);
+}
+
+function couldLead(ctx: Context, view: ClusterView, member: Member): boolean {
+  const { name, data } = member;
+  if (name === ctx.me || !isUp(view, member) || ['primary', 'uninitialized'].includes(data.role)) return false;
   if (isNeverLeader(data.tags) || needsReindex(data) || data.kornak?.unfit !== undefined) return false;
   if (unionOf(view).length > 0 || streamsClosely(ctx, view, name)) return true;
   return isWithinLag(ctx, view, { timeline: data.timeline, lsn: data.xlogLocation });
