@@ -3,4 +3,4 @@ import { testSteps } from './installed-steps.ts';
 testSteps('0.7.0', ['apply', 'update', 'apply']);
 testSteps('0.8.0', ['apply', 'update', 'apply']);
 testSteps('0.9.0', ['apply', 'update', 'apply']);
-testSteps('0.9.0', ['apply', 'update', 'apply']);
+testSteps('0.10.0', ['apply', 'update', 'apply']);

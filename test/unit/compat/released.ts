@@ -1,7 +1,17 @@
 import { readFileSync } from 'node:fs';
 
 /** The fixtures of these releases hold what each added to the one before. */
-export const LATER_RELEASES = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'] as const;
+export const LATER_RELEASES = [
+  '0.2.0',
+  '0.3.0',
+  '0.4.0',
+  '0.5.0',
+  '0.6.0',
+  '0.7.0',
+  '0.8.0',
+  '0.9.0',
+  '0.10.0',
+] as const;
 
 /** A recording of a release. The README beside the files says how each was made. */
 export function released(
