@@ -1,6 +1,6 @@
 // The kinds of errors that the history counts. PostgreSQL's messages can contain values, so only the kind is stored.
 interface ErrorKind {
-  /** The pattern that matches PostgreSQL's message in English. */
+  /** The pattern that matches PostgreSQL's message in English, after `withoutQuoted`. */
   readonly pattern?: RegExp;
   /** The clause that completes "... failed because". */
   readonly reason: string;
@@ -14,7 +14,7 @@ interface ErrorKind {
 /** The first match applies. The names are stored. */
 const ERROR_KINDS = {
   crash: {
-    pattern: /^[a-z ]+("[^"]*" )?\(PID \d+\) was terminated by signal/,
+    pattern: /^[^:]+ \(PID \d+\) was terminated by signal/,
     reason: 'a PostgreSQL process crashed or was killed, which ended all sessions',
     hint: 'Signal 9 usually means that the machine ran out of memory. The log names the signal and the statement.',
   },
@@ -82,7 +82,7 @@ const ERROR_KINDS = {
     hint: 'Change the column and its sequence to bigint. "kornakctl doctor" lists the sequences that are nearly used up.',
   },
   wraparound: {
-    pattern: /not accepting commands|^multixact "members" limit/,
+    pattern: /not accepting commands|^multixact "" limit/,
     reason: 'transaction IDs or multixacts ran out',
     hint: 'End the oldest transaction, and run VACUUM. "kornakctl doctor" names what holds it back.',
   },
@@ -125,11 +125,19 @@ const ERROR_KINDS = {
   other: { reason: 'of errors of another kind', hint: '', mayBeRoutine: true },
 } as const satisfies Record<string, ErrorKind>;
 
+const KINDS = Object.entries<ErrorKind>(ERROR_KINDS);
+
+/** Empties the quoted names and values, which a client chooses. A value after a colon can itself contain quotes. */
+export function withoutQuoted(message: string): string {
+  return message.replace(/(: |at or near )".*/s, '$1""').replaceAll(/"[^"]*("|$)/g, '""');
+}
+
 export function errorKindOf(message: string): string {
-  return Object.entries<ErrorKind>(ERROR_KINDS).find(([, { pattern }]) => pattern?.test(message))?.[0] ?? 'other';
+  const words = withoutQuoted(message);
+  return KINDS.find(([, { pattern }]) => pattern?.test(words))?.[0] ?? 'other';
 }
 
 /** A later release may have stored other kinds. */
 export function errorKindNamed(name: string): ErrorKind {
-  return Object.entries(ERROR_KINDS).find(([each]) => each === name)?.[1] ?? ERROR_KINDS.other;
+  return KINDS.find(([each]) => each === name)?.[1] ?? ERROR_KINDS.other;
 }

@@ -14,7 +14,7 @@ const CHUNKS = 16;
 const EXITS_MAX = 40;
 const ERROR_LENGTH_MAX = 300;
 /** The postmaster logs the end of a failed worker. The worker's type is not translated. */
-const FAILED_WORKER = /logical replication [a-z ]*worker\W{1,6}\(PID:? (\d+)\)/g;
+const FAILED_WORKER = /logical replication [a-z ]{0,40}worker\W{1,6}\(PID:? (\d+)\)/g;
 const ERROR = /^(ERROR|FATAL|FEHLER|ERREUR|ERRORE|ОШИБКА)$/;
 const RECORD_START = { stderr: /\n(?!\t)/, jsonlog: /\n/, csvlog: /\n(?=\d{4}-\d\d-\d\d )/ };
 const WITHHELD = "its error may quote data, so see PostgreSQL's log";

@@ -5,7 +5,7 @@ import { collectorFile, LogTail } from '../../../postgres/access/logs/log-files.
 import type { LocalMember } from '../../feature.ts';
 import { safeErrorText } from '../../health/facts/safe-error-text.ts';
 import { detailKey } from '../details.ts';
-import { errorKindOf } from '../error-kinds.ts';
+import { errorKindOf, withoutQuoted } from '../error-kinds.ts';
 import type { Series } from '../model.ts';
 import { agentRolesOf, isOwnEntry } from '../own-statements.ts';
 import { refusalKey, refusalReason } from '../refusals.ts';
@@ -73,7 +73,7 @@ function errorIn(entry: LogEntry, agentRoles: readonly string[]): Partial<Logged
   const message = entry.text.slice(0, MESSAGE_CHARS);
   if (!SEVERITIES.has(entry.severity))
     return entry.severity === 'LOG' && isCrash(message) ? { errors: { crash: 1 } } : {};
-  if (IGNORED.test(message) || isOwnEntry(entry, agentRoles)) return {};
+  if (IGNORED.test(withoutQuoted(message)) || isOwnEntry(entry, agentRoles)) return {};
   const reason = entry.severity === 'FATAL' ? refusalReason(message) : undefined;
   if (reason !== undefined) return { errors: { login: 1 }, refusals: { [refusalIn(entry, reason)]: 1 } };
   if (hadNoRequest(entry, message)) return {};
@@ -99,5 +99,5 @@ function hadNoRequest({ user, statement }: LogEntry, message: string): boolean {
 }
 
 function isCrash(message: string): boolean {
-  return !message.startsWith('duration:') && errorKindOf(message) === 'crash';
+  return message.includes('(PID') && errorKindOf(message) === 'crash';
 }

@@ -28,10 +28,14 @@ export async function collectorFile(dataDir: string): Promise<LogFile | undefine
 export class LogTail {
   #position: { readonly path: string | undefined; readonly size: number; readonly atMs: number } | undefined;
 
-  /** What was written since the last call. */
+  /** What was written since the last call, from the start of a line. The rest of a line may be a client's text. */
   async next(path: string | undefined): Promise<string> {
     const from = await this.skip(path);
-    return path === undefined ? '' : readRange(path, from, this.#position?.size ?? 0);
+    const to = this.#position?.size ?? 0;
+    if (path === undefined || from >= to) return '';
+    if (from === 0 && to <= READ_BYTES_MAX) return readRange(path, from, to);
+    const text = await readRange(path, from - 1, to);
+    return text.slice(text.indexOf('\n') + 1 || text.length);
   }
 
   /** Like `skip`, for a file whose size is known. */

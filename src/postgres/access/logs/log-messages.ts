@@ -1,6 +1,7 @@
-// Extracts messages from PostgreSQL's three log formats.
+// Extracts messages from PostgreSQL's three log formats. The text may begin or end in the middle of a message.
 import { recordFromJson, textField } from '../../../core/layout/fields.ts';
 import type { LogFile } from './log-files.ts';
+import { type PlainLine, splitPlainLine } from './plain-line.ts';
 
 export interface LogMessage {
   /** LOG, FATAL, DETAIL and so on, in the server's language. */
@@ -8,21 +9,34 @@ export interface LogMessage {
   readonly text: string;
 }
 
-const CSV_START = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} [^,\s]+,/m;
-const CSV_FIELD = /(?:"((?:[^"]|"")*)"|([^,\n"]*))(,|\n|$)/y;
-const CSV_COLUMN = { severity: 11, message: 13, detail: 14 };
+export const CSV_COLUMN = {
+  user: 1,
+  database: 2,
+  address: 4,
+  severity: 11,
+  message: 13,
+  detail: 14,
+  statement: 19,
+  application: 22,
+};
+const CSV_START = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} [^,\s]{1,16},/gm;
+const CSV_FIELD = /(?:"([^"]*(?:""[^"]*)*)"|([^,\n"]*))(,|\n|$)/y;
+const CSV_FIELDS_MAX = 40;
 
-/** The text may begin or end in the middle of a message. */
 export function messagesIn(text: string, format: LogFile['format']): readonly LogMessage[] {
   if (format === 'csvlog') return csvRecords(text).flatMap(fromCsv);
-  return text.split('\n').flatMap(format === 'jsonlog' ? fromJson : fromPlain);
+  if (format === 'jsonlog') return text.split('\n').flatMap(fromJson);
+  return plainLines(text).map((line) => ({ severity: line.severity, text: line.text }));
 }
 
-/** log_line_prefix may be anything, but the severity is the first word with a colon and two spaces after it. */
-function fromPlain(line: string): readonly LogMessage[] {
-  // Some translations end the severity with a space or a full-width colon. log_error_verbosity adds the SQLSTATE.
-  const [, severity, text] = /(?<!\p{L})(\p{L}+) ?[:：] {2}(?:[0-9A-Z]{5}: )?(.*)$/u.exec(line) ?? [];
-  return severity === undefined || text === undefined ? [] : [{ severity, text }];
+/** A line that starts with a tab continues a message. It may be a client's text, so it never starts one. */
+export function plainLines(text: string): readonly PlainLine[] {
+  return text.split(/\r?\n(?!\t)/).flatMap((record) => {
+    const end = record.indexOf('\n');
+    const line = record.startsWith('\t') ? undefined : splitPlainLine(end < 0 ? record : record.slice(0, end));
+    if (line === undefined) return [];
+    return end < 0 ? line : { ...line, text: line.text + record.slice(end).replaceAll('\n\t', '\n') };
+  });
 }
 
 function fromJson(line: string): readonly LogMessage[] {
@@ -42,17 +56,27 @@ function withDetail(severity = '', message = '', detail = ''): readonly LogMessa
   return all.filter(({ text }) => text !== '');
 }
 
-function csvRecords(text: string): readonly (readonly string[])[] {
-  const records: string[][] = [];
-  const field = new RegExp(CSV_FIELD);
-  field.lastIndex = text.search(CSV_START);
-  if (field.lastIndex < 0) return [];
-  let fields: string[] = [];
-  for (let match = field.exec(text); match !== null; match = match[3] === '' ? null : field.exec(text)) {
-    fields.push(match[1]?.replaceAll('""', '"') ?? match[2] ?? '');
-    if (match[3] === ',') continue;
-    records.push(fields);
-    fields = [];
+export function csvRecords(text: string): readonly (readonly string[])[] {
+  const records: (readonly string[])[] = [];
+  const start = new RegExp(CSV_START);
+  for (let match = start.exec(text); match !== null; match = start.exec(text)) {
+    const record = csvRecordAt(text, match.index);
+    if (record === undefined) continue;
+    records.push(record.fields);
+    start.lastIndex = record.end;
   }
   return records;
+}
+
+/** The server quotes its message, and doubles a client's quotes. So a line within a statement cannot pass for a record. */
+function csvRecordAt(text: string, start: number): Readonly<{ fields: readonly string[]; end: number }> | undefined {
+  const fields: string[] = [];
+  CSV_FIELD.lastIndex = start;
+  while (fields.length < CSV_FIELDS_MAX) {
+    const [, quoted, bare = '', separator] = CSV_FIELD.exec(text) ?? [];
+    if (separator === undefined || (fields.length === CSV_COLUMN.message && !/[^"]/.test(quoted ?? ''))) break;
+    fields.push(quoted?.replaceAll('""', '"') ?? bare);
+    if (separator !== ',') return fields.length > CSV_COLUMN.message ? { fields, end: CSV_FIELD.lastIndex } : undefined;
+  }
+  return undefined;
 }

@@ -10,6 +10,8 @@ import { type LogMessage, messagesIn } from '../../access/logs/log-messages.ts';
 import { loadTranslations, Translations } from '../../access/logs/translations.ts';
 
 const TEXT_MAX = 300;
+/** The patterns are slow on a long text, and only a client's text is longer. */
+const SEARCHED_MAX = 1_000;
 
 /** The first match wins, so patterns that name a cause come before those that name only a symptom. */
 const PATTERNS: readonly (readonly [ServerTroubleKind, RegExp])[] = [
@@ -54,9 +56,10 @@ const TRANSLATED_WAL_ARRIVES = /^restored log file "0"|started streaming WAL/;
 export function troubleFrom(message: LogMessage, translations = new Translations()): ServerTrouble | undefined {
   // The number differs with each attempt, which would make the same trouble look new.
   const text = message.text
-    .trim()
+    .slice(0, SEARCHED_MAX)
     .replace(/xlogtemp\.\d+/, 'xlogtemp')
-    .replaceAll(/\s*\n\s*/g, ' ');
+    .replaceAll(/\s+/g, (space) => (space.includes('\n') ? ' ' : space))
+    .trim();
   if (QUOTES_STATEMENT.test(text) || !SEVERITIES.test(translations.severity(message.severity))) return undefined;
   const forms = [text, ...translations.english(text)];
   const kind = PATTERNS.find(([, pattern]) => forms.some((form) => pattern.test(form)))?.[0];
@@ -145,13 +148,13 @@ export class TroubleReader {
 
 /** A message may quote the upstream's, with its severity. */
 function looksEnglish({ severity, text }: LogMessage): boolean {
-  const labels = [severity, ...(text.match(/[A-Z]+(?=: {2})/g) ?? [])];
+  const labels = [severity, ...(text.match(/(?<![A-Z])[A-Z]+(?=: {2})/g) ?? [])];
   return labels.every((label) => ENGLISH_LABELS.test(label)) && /^[ -~\s]*$/.test(text);
 }
 
 function showsWalArriving({ text }: LogMessage, translations: Translations | undefined): boolean {
   if (WAL_ARRIVES.test(text)) return true;
-  const forms = translations?.english(text) ?? [];
+  const forms = translations?.english(text.slice(0, SEARCHED_MAX)) ?? [];
   return !text.includes('.history') && forms.some((form) => TRANSLATED_WAL_ARRIVES.test(form));
 }
 

@@ -1,0 +1,101 @@
+import { appendFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { errorsIn } from '../../../src/features/history/record/errors.ts';
+import { entriesIn } from '../../../src/features/history/record/log-entries.ts';
+import { LogTail } from '../../../src/postgres/access/logs/log-files.ts';
+import { messagesIn } from '../../../src/postgres/access/logs/log-messages.ts';
+import { troubleFrom } from '../../../src/postgres/observe/health/server-trouble.ts';
+
+const TIME = '2026-05-01 03:00:00.000 UTC';
+const errorsOf = (log: string, format: 'stderr' | 'csvlog' = 'stderr') => errorsIn(entriesIn(log, format), []).errors;
+
+test.each([
+  ['[7] app@corp.example@shop 10.0.0.5 ', 'app@corp.example', 'shop', '10.0.0.5'],
+  ['[7] касса@shop_тест fd00::5 ', 'касса', 'shop_тест', 'fd00::5'],
+  ['[7] user=app@corp.example,db=商店,app=a@b,client=10.0.0.5 ', 'app@corp.example', '商店', '10.0.0.5'],
+  ['[7] shop@orders worker@host ', 'shop', 'orders', undefined],
+  [':10.0.0.5(4711):shop@orders:[7]:', 'shop', 'orders', undefined],
+  ['[7] [unknown]@[unknown] 10.0.0.5 ', undefined, undefined, '10.0.0.5'],
+  ['[7] ', undefined, undefined, undefined],
+])('the prefix "%s" gives the names of the session', (prefix, user, database, address) => {
+  expect(entriesIn(`${TIME} ${prefix}ERROR:  division by zero`, 'stderr')).toEqual([
+    { severity: 'ERROR', text: 'division by zero', user, database, address },
+  ]);
+});
+
+const PREFIXES = ['', '%u@%d ', '%u@%d 10.0.0.5 ', 'user=%u,db=%d ', 'user=%u db=%d '];
+const NAMES = [
+  'ERROR:  deadlock detected',
+  'x ERROR:  column "a" does not exist',
+  'a@b 10.0.0.9 PANIC:  out of memory',
+  'LOG:  a FATAL:  sorry, too many clients',
+];
+
+test.each(PREFIXES.flatMap((prefix) => NAMES.map((name) => [prefix, name])))(
+  'with the prefix "%s", the refused user "%s" is only a refused login',
+  (prefix, name) => {
+    const log = [`FATAL:  password authentication failed for user "${name}"`, `DETAIL:  Role "${name}" does not exist.`]
+      .map((text) => `${TIME} [7] ${prefix.replace('%u', name).replace('%d', 'shop')}${text}\n`)
+      .join('');
+    expect(errorsOf(log)).toEqual({ login: 1 });
+  },
+);
+
+test("the client's address shows where the name of a database ends", () => {
+  const log = ['FATAL:  password authentication failed for user "shop"', 'DETAIL:  Connection matched line 3']
+    .map((text) => `${TIME} [7] shop@x ERROR:  deadlock detected 10.0.0.5 ${text}\n`)
+    .join('');
+  expect(errorsOf(log)).toEqual({ login: 1 });
+});
+
+test.each([
+  [`LOG:  statement: select 'a@b 10.0.0.9 FATAL:  role "shop" does not exist'`, {}],
+  [`LOG:  statement: select '\n\t${TIME} [8] shop@shop 10.0.0.5 ERROR:  deadlock detected'`, {}],
+  ['LOG:  statement: select 1 -- (PID 7) was terminated by signal 9', {}],
+  ['ERROR:  invalid input syntax for type integer: "a" No space left on device "b"', { other: 1 }],
+  ['ERROR:  relation "replication_jobs" does not exist', { schema: 1 }],
+  ['ERROR:  multixact "members" limit exceeded', { wraparound: 1 }],
+])("a client's text in %j is not the server's", (message, errors) => {
+  expect(errorsOf(`${TIME} [7] shop@shop 10.0.0.5 ${message}\n`)).toEqual(errors);
+});
+
+test('the second line of a statement is no trouble of replication', () => {
+  const log = `${TIME} [7] LOG:  statement: select '\n\tFATAL:  requested WAL segment 01 has already been removed'\n`;
+  expect(messagesIn(log, 'stderr').map((message) => troubleFrom(message))).toEqual([undefined]);
+});
+
+test('a line of a statement is no CSV record, even if the text starts within that statement', () => {
+  const record = (message: string) => `${TIME},shop,shop,7,,1.7,1,idle,${TIME},3/0,0,ERROR,XX000,${message},,,,,,x,,,`;
+  const statement = `select '\n${record('deadlock detected')}\n${record('""out of memory""')}\n'`;
+  const log = `${record('"permission denied for table a"').replace(',x,', `,"${statement}",`)}\n${record('"integer out of range"')}\n`;
+  expect(errorsOf(log, 'csvlog')).toEqual({ permission: 1, range: 1 });
+  expect(errorsOf(log.slice(log.indexOf('select')), 'csvlog')).toEqual({ range: 1 });
+});
+
+test('a log is followed from the start of a line', async () => {
+  const dir = await mkdtemp(join(tmpdir(), 'log-tail-'));
+  onTestFinished(() => rm(dir, { recursive: true }));
+  const [path, tail] = [join(dir, 'postgres.log'), new LogTail()];
+  await writeFile(path, '');
+  await tail.next(path);
+  await appendFile(path, `LOG:  statement: ${'ERROR:  deadlock detected '.repeat(5_000)}\nLOG:  one\n`);
+  expect(await tail.next(path)).toBe('LOG:  one\n');
+  await appendFile(path, "LOG:  statement: select '");
+  expect(await tail.next(path)).toBe("LOG:  statement: select '");
+  await appendFile(path, "ERROR:  deadlock detected'\nLOG:  two\n");
+  expect(await tail.next(path)).toBe('LOG:  two\n');
+});
+
+// In quadratic time, a megabyte takes many minutes.
+test.each(['ab12', 'A', ' ', 'a@', '"', 'A:  ', 'A:  \r', 'execute ', 'user=', `\n${TIME},"`])(
+  'a megabyte of %j is read, and so is the error after it',
+  (piece) => {
+    const filler = piece.repeat(2 ** 20 / piece.length);
+    const log = `${filler} Subject:  x\nLOG:  duration: ${filler}\u2028\n${TIME} [7] ERROR:  deadlock detected\n`;
+    expect(errorsOf(log)).toEqual({ deadlock: 1 });
+    expect(errorsOf(log, 'csvlog')).toEqual({});
+    expect(messagesIn(log, 'stderr').flatMap((message) => troubleFrom(message) ?? [])).toEqual([]);
+  },
+);
