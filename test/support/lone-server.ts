@@ -12,7 +12,7 @@ import { run, runChecked } from '../../src/local/process/run.ts';
 import { view } from './core-builders.ts';
 import { binDirOf } from './postgres-versions.ts';
 import { realClock } from './real-clock.ts';
-import { scratchDirectory } from './restores.ts';
+import { directoryUntil, scratchDirectory } from './restores.ts';
 
 export interface Address {
   readonly host: string;
@@ -21,6 +21,9 @@ export interface Address {
   readonly password?: string;
   readonly database?: string;
 }
+
+/** Registers work for the end of the test or program. The last one registered runs first. */
+export type OnEnd = (cleanUp: () => void | Promise<void>) => void;
 
 /** Unless a test sets `listen_addresses` and `port`, this only names the server's socket. */
 const PORT = 5432;
@@ -58,23 +61,25 @@ export function smallDisk(sizeMiB: number): string {
 }
 
 export class LoneServer {
-  readonly dir = scratchDirectory('archive', 'state');
+  readonly dir: string;
   readonly target: Address;
   readonly version: number;
   readonly dataDir: string;
-  readonly archiveCommand = `cp %p ${this.dir}/archive/%f`;
+  readonly archiveCommand: string;
   /** The member's pgBackRest repository. It is configured once a test has created it. */
-  readonly repository = `${this.dir}/repository`;
+  readonly repository: string;
   /** The fields of a restore request that name the base backup. */
-  readonly source = { from_basebackup: `${this.dir}/base`, wal_archive: `${this.dir}/archive` };
+  readonly source: { readonly from_basebackup: string; readonly wal_archive: string };
 
-  /** It stops when the current test ends. */
+  /** By default, it stops when the current test ends. */
   static async start(
     version = DEBIAN_MAJOR,
     dataDir?: string,
     parameters: Readonly<Record<string, string>> = {},
+    onEnd: OnEnd = onTestFinished,
   ): Promise<LoneServer> {
-    const server = new LoneServer(version, dataDir, Number(parameters['port'] ?? PORT));
+    const dir = directoryUntil(onEnd, ['archive', 'state']);
+    const server = new LoneServer(dir, version, dataDir, Number(parameters['port'] ?? PORT));
     await server.run('initdb', '-N', '-U', 'postgres', '-E', 'UTF8', '--wal-segsize=1', '-D', server.dataDir);
     const settings = {
       listen_addresses: '',
@@ -86,12 +91,16 @@ export class LoneServer {
     };
     const lines = Object.entries(settings).map(([name, text]) => `${name} = '${text}'\n`);
     appendFileSync(`${server.dataDir}/postgresql.conf`, lines.join(''));
-    onTestFinished(async () => void (await run(server.#command('pg_ctl', 'stop', '-mi', '-D', server.dataDir))));
+    onEnd(async () => void (await run(server.#command('pg_ctl', 'stop', '-mi', '-D', server.dataDir))));
     await server.pgCtl('start');
     return server;
   }
 
-  private constructor(version: number, dataDir: string | undefined, port: number) {
+  private constructor(dir: string, version: number, dataDir: string | undefined, port: number) {
+    this.dir = dir;
+    this.archiveCommand = `cp %p ${dir}/archive/%f`;
+    this.repository = `${dir}/repository`;
+    this.source = { from_basebackup: `${dir}/base`, wal_archive: `${dir}/archive` };
     this.target = { host: this.dir, port };
     this.version = version;
     this.dataDir = dataDir ?? `${this.dir}/data`;

@@ -7,17 +7,28 @@ import { createDump } from '../../../src/features/dump/create.ts';
 import { checkedRestore, type DumpRestoreRequest } from '../../../src/features/dump/request.ts';
 import { restoreDump } from '../../../src/features/dump/restore.ts';
 import { scramVerifier } from '../../../src/postgres/access/sql/password-verifier.ts';
-import { LoneServer, TASK, valueAt, withQuery } from '../lone-server.ts';
+import { LoneServer, type OnEnd, TASK, valueAt, withQuery } from '../lone-server.ts';
 
 const RULES = 'local all postgres trust\nlocal all all scram-sha-256\nhost all all 127.0.0.1/32 scram-sha-256\n';
 
 export const INTERRUPTION = 'interrupted by the test';
 
+interface Options {
+  readonly dumps?: string;
+  readonly parameters?: Readonly<Record<string, string>>;
+  readonly onEnd?: OnEnd | undefined;
+}
+
 export type LoginServer = Awaited<ReturnType<typeof startLoginServer>>;
 
 /** `dumps` is another server's directory. A user's password is its name, unless one is given. */
-export async function startLoginServer(version: number, { dumps = '', parameters = {} } = {}) {
-  const server = await LoneServer.start(version, undefined, { password_encryption: 'scram-sha-256', ...parameters });
+export async function startLoginServer(version: number, { dumps = '', parameters = {}, onEnd }: Options = {}) {
+  const server = await LoneServer.start(
+    version,
+    undefined,
+    { password_encryption: 'scram-sha-256', ...parameters },
+    onEnd,
+  );
   writeFileSync(`${server.dataDir}/pg_hba.conf`, `${RULES}local replication postgres trust\n`);
   await server.pgCtl('reload');
   const context = server.dumpContext(dumps || server.dir);

@@ -1,0 +1,196 @@
+// Takes a generated database through pg_restore and through each of our loads, and lists where ours are worse.
+import { rmSync } from 'node:fs';
+import { Chance } from '../../../sim/time/chance.ts';
+import { identifier } from '../../../src/core/model/sql-quote.ts';
+import { startImport } from '../../../src/features/import/start.ts';
+import { errorText } from '../../../src/features/query.ts';
+import { LEFTOVERS, targetOn } from '../imports.ts';
+import { type LoginServer, startLoginServer } from '../logins/server.ts';
+import type { OnEnd } from '../lone-server.ts';
+import { answersOf, differences, type Facts, factsOf, inDatabase, only, shapeOf } from './facts.ts';
+import { generate } from './generate.ts';
+import { DATABASE, GRANTEES, OWNER, type Script } from './script.ts';
+
+interface Trial {
+  readonly lab: LoginServer;
+  readonly script: Script;
+  readonly chance: Chance;
+  readonly source: { readonly dump: string; readonly database: string };
+  readonly original: Facts;
+  /** Of pg_restore's copy. */
+  readonly reference: Facts;
+}
+
+type Problems = readonly string[];
+
+/** The differences that the manual lists for a staging copy and an import. Their schema `public` belongs to the owner. */
+const LEFT_OUT = /^(OWNER OF|ACL|DEFAULT ACL|EVENT TRIGGER|PUBLICATION|COMMENT - EVENT TRIGGER|SCHEMA - public)\b/;
+/** What a table loses under a new name. */
+const TIES = /^(FOREIGN KEYS|TRIGGERS|RULES|STATISTICS)$/;
+const ADDED_PATH = /^ +SET search_path TO .*\n/m;
+const TABLES = `select oid::regclass::text as name from pg_class where oid >= 16384 and relkind in ('r', 'm')`;
+
+/** The table comes last, because it changes the original. */
+const CHECKS = { whole: checkWhole, staging: checkStaging, import: checkImport, table: checkTable };
+export type Load = keyof typeof CHECKS;
+export const LOADS = Object.keys(CHECKS) as readonly Load[];
+
+export function startOracle(version: number, onEnd?: OnEnd): Promise<LoginServer> {
+  const parameters = { archive_mode: 'off', autovacuum: 'off', full_page_writes: 'off', max_wal_size: '64MB' };
+  return startLoginServer(version, { parameters, onEnd });
+}
+
+/** Returns the problems. It first removes all databases and roles, so the result does not depend on earlier seeds. */
+export async function checkSeed(lab: LoginServer, seed: number, loads = LOADS): Promise<Problems> {
+  const { server } = lab;
+  const script = generate(seed);
+  await createOriginal(lab, script);
+  const source = { dump: await lab.dump(DATABASE), database: DATABASE };
+  const original = await factsOf(server, DATABASE, script.probes);
+  const reference = await referenceOf(lab, script);
+  const problems: string[] = [];
+  for (const load of LOADS.filter((it) => loads.includes(it))) {
+    const trial = { lab, script, source, original, reference, chance: new Chance(-seed) };
+    const found = await CHECKS[load](trial).catch((error: unknown) => [`failed: ${errorText(error)}`]);
+    const left = (await server.sql(LEFTOVERS)) === '0' ? [] : ['left a database or a role behind'];
+    problems.push(...[...found, ...left].map((text) => `${load}: ${text}`));
+  }
+  return problems;
+}
+
+async function createOriginal(lab: LoginServer, { statements }: Script): Promise<void> {
+  const { server } = lab;
+  rmSync(`${server.dir}/demo`, { recursive: true, force: true });
+  await inDatabase(server, 'postgres', async (query) => {
+    const drops =
+      await query(`select format('drop database %I with (force)', datname) as text from pg_database where oid >= 16384
+      union all select format('drop role %I', rolname) from pg_roles where oid >= 16384`);
+    for (const { text } of drops) await query(String(text));
+    for (const name of GRANTEES) await query(`create role ${identifier(name)}`);
+  });
+  await lab.change({ kind: 'create-database', name: DATABASE });
+  await lab.createUser(OWNER, { database: DATABASE, access: 'owner' });
+  await lab.createUser('stage');
+  await inDatabase(server, DATABASE, async (query) => {
+    for (const statement of statements)
+      await query(statement).catch((cause: unknown) => {
+        throw new Error(`the generator wrote a statement that fails: ${errorText(cause)}: ${statement}`, { cause });
+      });
+  });
+}
+
+async function referenceOf({ server }: LoginServer, { probes }: Script): Promise<Facts> {
+  const file = `${server.dir}/reference.dump`;
+  await server.run('pg_dump', '--format=custom', '--no-sync', `--file=${file}`, DATABASE);
+  await server.sql(`create database reference template template0 owner ${OWNER}`);
+  await server.run('pg_restore', '--dbname=reference', file).catch((error: unknown) => {
+    if (!errorText(error).includes('errors ignored on restore')) throw error;
+  });
+  return only(await factsOf(server, 'reference', probes), (key) => key !== 'ACL DATABASE');
+}
+
+async function checkWhole(trial: Trial): Promise<Problems> {
+  const { notes = [] } = await trial.lab.restore({ ...trial.source, as: 'copy' });
+  return compareCopy(trial, 'copy', notes, () => true);
+}
+
+async function checkStaging(trial: Trial): Promise<Problems> {
+  const { notes = [] } = await trial.lab.restore({ ...trial.source, as: 'staging', owner: 'stage' });
+  return [
+    ...(await compareCopy(trial, 'staging', notes, (key) => !LEFT_OUT.test(key) && !key.startsWith('GRANT '))),
+    ...(await wrongRights(trial, 'staging', 'stage')),
+  ];
+}
+
+async function checkImport(trial: Trial): Promise<Problems> {
+  const { server } = trial.lab;
+  const url = `postgresql://${OWNER}@${encodeURIComponent(server.dir)}/${DATABASE}`;
+  const request = { url, password: OWNER, database: 'imported', jobs: 2, keep_grants: true };
+  const { notes } = await startImport(targetOn(server), request);
+  return [
+    ...(await compareCopy(trial, 'imported', notes, (key) => !LEFT_OUT.test(key))),
+    ...(await wrongRights(trial, 'imported', 'imported_owner')),
+  ];
+}
+
+async function compareCopy(
+  { lab: { server }, script, original, reference }: Trial,
+  database: string,
+  notes: readonly string[],
+  isKept: (key: string) => boolean,
+): Promise<Problems> {
+  const facts = new Map(await factsOf(server, database, script.probes));
+  const problems: string[] = [];
+  for (const { bareName, resolution, isEvaluated } of script.routines)
+    for (const [key, definition] of only(facts, (it) => it.startsWith('FUNCTION ') && it.includes(bareName))) {
+      // In any other case, an added path is a difference like any other.
+      const mayGetPath = isEvaluated && resolution !== 'plain' && !ADDED_PATH.test(original.get(key) ?? '');
+      if (!mayGetPath || !ADDED_PATH.test(definition)) continue;
+      facts.set(key, definition.replace(ADDED_PATH, ''));
+      if (!notes.some((note) => /search.path/.test(note)))
+        problems.push(`${key}: the result does not mention its path`);
+    }
+  // Like autovacuum, this has no search path.
+  await inDatabase(server, database, async (query) => {
+    await query("set search_path = ''");
+    for (const { name } of await query(TABLES))
+      await query(`analyze ${String(name)}; reindex table ${String(name)}`).catch((error: unknown) =>
+        problems.push(`maintenance of ${String(name)} fails: ${errorText(error)}`),
+      );
+  });
+  const answers = only(original, (key) => key.startsWith('ANSWER '));
+  return [
+    ...differences(only(original, isKept), only(facts, isKept), reference),
+    ...problems,
+    ...differences(answers, await answersOf(server, database, script.probes)).map((text) => `after REINDEX: ${text}`),
+  ];
+}
+
+/** In a copy with a new owner, that role owns everything, and the copy's own groups have their rights. */
+async function wrongRights({ lab }: Trial, database: string, owner: string): Promise<Problems> {
+  const rows = await inDatabase(lab.server, database, (query) =>
+    query(
+      `select oid::regclass::text as name from pg_class where oid >= 16384 and relkind in ('r', 'p', 'v', 'm')
+        and (relowner <> $1::regrole or has_table_privilege('${OWNER}', oid, 'select') or has_table_privilege('${database}_ro', oid, 'insert')
+          or not has_table_privilege('${database}_ro', oid, 'select') or not has_table_privilege('${database}_rw', oid, 'insert'))
+      union all select pg_describe_object(classid, objid, 0) from pg_shdepend join pg_database d on d.oid = dbid
+        where datname = current_database() and deptype = 'o' and refobjid <> $1::regrole`,
+      [owner],
+    ),
+  );
+  return rows.map(({ name }) => `${String(name)} has the wrong owner or rights`);
+}
+
+/** Restores a table under a new name, and then under its own, after the original was dropped or renamed. */
+async function checkTable({ lab, script, chance, source, original }: Trial): Promise<Problems> {
+  const { server } = lab;
+  const table = chance.pick(script.tables) ?? '';
+  const probes = script.probes.filter((it) => it.table === table);
+  const shape = await shapeOf(server, DATABASE, table);
+  const run = (statement: string) => inDatabase(server, DATABASE, (query) => query(statement));
+  const isKept = (key: string): boolean => !TIES.test(key);
+
+  const beside = (await lab.restore({ ...source, table })).table ?? '';
+  const copied = differences(only(shape, isKept), await shapeOf(server, DATABASE, beside));
+  await run(`drop table ${beside} cascade`);
+
+  // A renamed partition would still take its parent's rows.
+  const isRenamed = chance.happens(0.4) && !/part_\d+"$/.test(table);
+  await run(isRenamed ? `alter table ${table} rename to damaged` : `drop table ${table} cascade`);
+  const before = await factsOf(server, DATABASE, []);
+  await lab.restore({ ...source, table, as: table });
+  const after = await factsOf(server, DATABASE, probes);
+  const [isOld, isNew] = [(key: string) => before.has(key), (key: string) => after.has(key) && !before.has(key)];
+  // A parent's rows and indexes are complete again once its partition is back.
+  const changed = differences(before, only(after, isOld)).filter((text) => !text.startsWith('VALID '));
+  return [
+    ...copied.map((text) => `${table} under a new name: ${text}`),
+    ...[
+      ...differences(shape, await shapeOf(server, DATABASE, table)),
+      ...differences(only(original, isNew), only(after, isNew)).filter(
+        (text) => !isRenamed || text.startsWith('ANSWER '),
+      ),
+      ...changed.map((text) => `changed another object: ${text}`),
+    ].map((text) => `${table} after it was ${isRenamed ? 'renamed' : 'dropped'}: ${text}`),
+  ];
+}

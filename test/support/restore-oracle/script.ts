@@ -1,0 +1,107 @@
+// Collects the statements of one generated database, and what the checks need to know about it.
+import type { Chance } from '../../../sim/time/chance.ts';
+import { identifier, literal } from '../../../src/core/model/sql-quote.ts';
+import type { Expression, Resolution } from './column-types.ts';
+
+export const [DATABASE, OWNER] = ['shop', 'app'];
+/** Roles without a login, which get grants and policies. */
+export const GRANTEES = ['clerk', 'Night Shift'] as const;
+
+export interface Routine {
+  /** Qualified and quoted. */
+  readonly name: string;
+  readonly bareName: string;
+  /** Counts the functions that it calls. */
+  readonly resolution: Resolution;
+  readonly callee?: Routine | undefined;
+  /** Whether an index, a constraint, a generated column or the like calls it, so that it can run without a session's path. */
+  isEvaluated: boolean;
+}
+
+/** A query of the application. */
+export interface Probe {
+  readonly table: string;
+  readonly path: string;
+  readonly sql: string;
+}
+
+export interface Script {
+  /** A superuser's session runs them in this order. */
+  readonly statements: string[];
+  /** They run last. */
+  readonly closing: string[];
+  readonly routines: Routine[];
+  readonly probes: Probe[];
+  /** Qualified and quoted. */
+  readonly tables: string[];
+  readonly extensions: readonly string[];
+}
+
+const ODD_NAMES = ['Order Items ', 'größe_', 'it\'s "a" ', 'a.b;', 'TABLE x '];
+const COMMENTS = ['plain', 'it\'s "quoted" \\ ü', 'two\nlines;', '\n--\n-- TOC entry 1 (class 0 OID 0)\n--\n'];
+
+/** One schema of the script. Tenants get equal streams of chance, and so equal objects. */
+export class Scope {
+  readonly script: Script;
+  readonly chance: Chance;
+  /** Quoted. */
+  readonly schema: string;
+  /** The search path of the sessions that use it. */
+  readonly path: string;
+  readonly isTenant: boolean;
+  #count = 0;
+
+  constructor(script: Script, chance: Chance, place: Pick<Scope, 'schema' | 'path' | 'isTenant'>) {
+    [this.script, this.chance] = [script, chance];
+    [this.schema, this.path, this.isTenant] = [place.schema, place.path, place.isTenant];
+  }
+
+  add(...statements: readonly string[]): void {
+    this.script.statements.push(...statements);
+  }
+
+  sometimes(probability: number, ...statements: readonly string[]): void {
+    if (this.chance.happens(probability)) this.add(...statements);
+  }
+
+  /** A new name, quoted. */
+  name(stem: string): string {
+    const odd = this.chance.happens(0.12) ? this.chance.pick(ODD_NAMES) : undefined;
+    return identifier(`${odd ?? ''}${stem}_${(this.#count += 1)}`);
+  }
+
+  qualifiedName(stem: string): string {
+    return `${this.schema}.${this.name(stem)}`;
+  }
+
+  /** Creates an object, and may give it a comment. `object` is as in COMMENT ON. */
+  create(statement: string, object: string): void {
+    this.add(statement);
+    this.comment(object);
+  }
+
+  comment(object: string): void {
+    this.sometimes(0.4, `comment on ${object} is ${literal(this.chance.pick(COMMENTS) ?? '')}`);
+  }
+
+  grant(object: string, ...privileges: readonly string[]): void {
+    const [role, option] = [this.grantee(), this.chance.happens(0.2) ? ' with grant option' : ''];
+    this.sometimes(0.3, `grant ${this.chance.pick(privileges)} on ${object} to ${role}${option}`);
+  }
+
+  grantee(): string {
+    return identifier(this.chance.oneOf(...GRANTEES));
+  }
+
+  isInstalled({ extension }: Pick<Expression, 'extension'>): boolean {
+    return extension === undefined || this.script.extensions.includes(extension);
+  }
+
+  probe(table: string, sql: string): void {
+    this.script.probes.push({ table, sql, path: this.path });
+  }
+
+  repeat(low: number, high: number, work: () => void): void {
+    for (let left = this.chance.integer(low, high); left > 0; left -= 1) work();
+  }
+}
