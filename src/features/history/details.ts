@@ -18,6 +18,8 @@ const NAMES_KEPT = {
   pauses: 1,
   /** The errors in PostgreSQL's log by kind. */
   errors: 5,
+  /** The frequent, well-known ones among them, by `detailKey(kind, message)`. Kornak 0.10 lacks it. */
+  messages: 2,
   /** The logins that PostgreSQL or PgBouncer refused, by `refusalKey`. They count among the errors too. */
   refusals: 2,
   /** By replica: its replay lag in seconds, times the duration in seconds. */

@@ -1,8 +1,11 @@
 // Counts the errors in PostgreSQL's log. No statistics view has them, and a refused login leaves no other trace.
-// No text is stored: a logged statement may never have been parsed, so a value in it can look like a name.
+// No statement is stored: a logged statement may never have been parsed, so a value in it can look like a name.
 import { join } from 'node:path';
+import type { Catalog } from '../../../postgres/access/logs/catalogs.ts';
 import { collectorFile, LogTail } from '../../../postgres/access/logs/log-files.ts';
+import { Translator } from '../../../postgres/access/logs/translator.ts';
 import type { LocalMember } from '../../feature.ts';
+import { catalogOf, logLanguage } from '../../health/facts/log-language.ts';
 import { safeErrorText } from '../../health/facts/safe-error-text.ts';
 import { detailKey } from '../details.ts';
 import { errorKindOf, withoutQuoted } from '../error-kinds.ts';
@@ -10,7 +13,7 @@ import type { Series } from '../model.ts';
 import { agentRolesOf, isOwnEntry } from '../own-statements.ts';
 import { refusalKey, refusalReason } from '../refusals.ts';
 import { added } from '../series.ts';
-import type { ApplicationActivity } from './application-work.ts';
+import { HOUR_MS, MINUTE_MS } from '../tiers.ts';
 import { entriesIn, type LogEntry } from './log-entries.ts';
 
 const SEVERITIES = new Set(['ERROR', 'FATAL', 'PANIC']);
@@ -20,10 +23,29 @@ const IGNORED =
 /** Without a statement, the session was idle, as those of a pool are at a switchover. */
 const SESSION_ENDED = /^(terminating connection due to (administrator|idle-session)|connection to client lost)/;
 const MESSAGE_CHARS = 300;
+/** The server is asked for its language at most this often, and only while it logs more than LOG messages in English. */
+const LANGUAGE_MS = MINUTE_MS;
+/** A name in a rarer message may be a value that someone has quoted wrongly, so that message is not stored. */
+const REPEATED = { count: 5, withinMs: HOUR_MS, keysMax: 1_000 };
 
-interface LoggedErrors extends Omit<ApplicationActivity, 'work'> {
+export interface FailedStatement {
+  /** As the client sent it, with its values. It must not be stored. */
+  readonly statement: string;
+  /** Empty if the log does not show it. */
+  readonly database: string;
+  readonly kind: string;
+  /** From `safeErrorText`, or empty. */
+  readonly message: string;
+}
+
+export interface LoggedErrors {
   /** By kind. */
   readonly errors: Series;
+  /** By `refusalKey`. */
+  readonly refusals: Series;
+  /** The well-known messages, by `detailKey(kind, message)`. */
+  readonly messages: Series;
+  readonly failed: readonly FailedStatement[];
 }
 
 export class ErrorCounter {
@@ -31,6 +53,10 @@ export class ErrorCounter {
   readonly #tail = new LogTail();
   readonly #found: LoggedErrors[] = [];
   #isReading = false;
+  #language:
+    | { readonly askedMs: number; readonly sample?: string; readonly translator?: Translator | undefined }
+    | undefined;
+  #seen = { sinceMs: performance.now(), messages: new Map<string, number>() };
 
   constructor(member: LocalMember) {
     this.#member = member;
@@ -43,9 +69,17 @@ export class ErrorCounter {
     void this.#read().finally(() => (this.#isReading = false));
   }
 
-  /** The errors that were read since the last call. */
-  take(): LoggedErrors {
-    return merged(this.#found.splice(0));
+  /** The errors that were read since the last call. `repeated` are those of the `messages` that may be stored. */
+  take(): LoggedErrors & { readonly repeated: Series } {
+    const found = merged(this.#found.splice(0));
+    if (performance.now() - this.#seen.sinceMs > REPEATED.withinMs || this.#seen.messages.size > REPEATED.keysMax)
+      this.#seen = { sinceMs: performance.now(), messages: new Map() };
+    const [seen, messages] = [this.#seen.messages, Object.entries(found.messages)];
+    for (const [key, count] of messages) seen.set(key, (seen.get(key) ?? 0) + count);
+    return {
+      ...found,
+      repeated: Object.fromEntries(messages.filter(([key]) => (seen.get(key) ?? 0) >= REPEATED.count)),
+    };
   }
 
   async #read(): Promise<void> {
@@ -55,8 +89,31 @@ export class ErrorCounter {
       format: 'stderr',
     };
     const text = await this.#tail.next(path);
-    this.#found.push(errorsIn(entriesIn(text, format), agentRolesOf(this.#member)));
+    const translator = this.#language?.translator;
+    let entries = entriesIn(text, format, translator);
+    if (entries.some(({ severity }) => severity !== 'LOG')) await this.#learnLanguage();
+    if (this.#language?.translator !== translator) entries = entriesIn(text, format, this.#language?.translator);
+    this.#found.push(errorsIn(entries, agentRolesOf(this.#member)));
   }
+
+  /** A server that does not answer is assumed to keep its language. */
+  async #learnLanguage(): Promise<void> {
+    const [known, askedMs] = [this.#language, performance.now()];
+    if (known !== undefined && askedMs - known.askedMs < LANGUAGE_MS) return;
+    const language = await logLanguage(this.#member).catch(() => null);
+    if (language === null || language?.sample === known?.sample) this.#language = { ...known, askedMs };
+    else if (language === undefined) this.#language = { askedMs };
+    else this.#language = { askedMs, sample: language.sample, translator: errorTranslator(await catalogOf(language)) };
+  }
+}
+
+/** It knows the messages that this file tells apart. Any other error counts without a translation. */
+export function errorTranslator(catalog: Catalog | undefined): Translator | undefined {
+  const isKnown = (message: string): boolean =>
+    errorKindOf(message) !== 'other' ||
+    [IGNORED, SESSION_ENDED].some((pattern) => pattern.test(message)) ||
+    (refusalReason(message) ?? safeErrorText(message)) !== undefined;
+  return catalog && new Translator(catalog, isKnown);
 }
 
 /** Counts the applications' errors, and crashes. */
@@ -65,20 +122,28 @@ export function errorsIn(entries: readonly LogEntry[], agentRoles: readonly stri
 }
 
 function merged(all: readonly Partial<LoggedErrors>[]): LoggedErrors {
-  const sumOf = (part: keyof LoggedErrors): Series => added(all.map((each) => each[part]));
-  return { errors: sumOf('errors'), refusals: sumOf('refusals'), messages: sumOf('messages') };
+  const sumOf = (part: Exclude<keyof LoggedErrors, 'failed'>): Series => added(all.map((each) => each[part]));
+  const failed = all.flatMap((each) => each.failed ?? []);
+  return { errors: sumOf('errors'), refusals: sumOf('refusals'), messages: sumOf('messages'), failed };
 }
 
 function errorIn(entry: LogEntry, agentRoles: readonly string[]): Partial<LoggedErrors> {
-  const message = entry.text.slice(0, MESSAGE_CHARS);
+  const message = entry.text.slice(0, MESSAGE_CHARS).replace(/ at character \d+$/, '');
   if (!SEVERITIES.has(entry.severity))
     return entry.severity === 'LOG' && isCrash(message) ? { errors: { crash: 1 } } : {};
   if (IGNORED.test(withoutQuoted(message)) || isOwnEntry(entry, agentRoles)) return {};
   const reason = entry.severity === 'FATAL' ? refusalReason(message) : undefined;
   if (reason !== undefined) return { errors: { login: 1 }, refusals: { [refusalIn(entry, reason)]: 1 } };
-  if (hadNoRequest(entry, message)) return {};
+  return hadNoRequest(entry, message) ? {} : failedRequest(entry, message);
+}
+
+function failedRequest({ statement, database = '' }: LogEntry, message: string): Partial<LoggedErrors> {
   const [kind, text] = [errorKindOf(message), safeErrorText(message)];
-  return { errors: { [kind]: 1 }, messages: text === undefined ? {} : { [detailKey(kind, text)]: 1 } };
+  return {
+    errors: { [kind]: 1 },
+    messages: text === undefined ? {} : { [detailKey(kind, text)]: 1 },
+    failed: statement === undefined ? [] : [{ statement, database, kind, message: text ?? '' }],
+  };
 }
 
 /** The message names some of what log_line_prefix may lack. */

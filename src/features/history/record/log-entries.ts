@@ -3,6 +3,7 @@ import { recordFromJson, textField } from '../../../core/layout/fields.ts';
 import type { LogFile } from '../../../postgres/access/logs/log-files.ts';
 import { CSV_COLUMN, csvRecords, type LogMessage, plainLines } from '../../../postgres/access/logs/log-messages.ts';
 import { type LoggedSession, sessionInPrefix } from '../../../postgres/access/logs/plain-line.ts';
+import type { Translator } from '../../../postgres/access/logs/translator.ts';
 
 export interface LogEntry extends LogMessage, LoggedSession {
   readonly application?: string | undefined;
@@ -11,8 +12,19 @@ export interface LogEntry extends LogMessage, LoggedSession {
 
 const CONTINUATIONS = new Set(['DETAIL', 'HINT', 'QUERY', 'CONTEXT', 'LOCATION', 'BACKTRACE']);
 
-export function entriesIn(text: string, format: LogFile['format']): readonly LogEntry[] {
-  if (format === 'stderr') return plainEntries(text);
+/** With a translator, the severities are in English, and so are the known messages of errors and crashes. */
+export function entriesIn(text: string, format: LogFile['format'], translator?: Translator): readonly LogEntry[] {
+  const entries = format === 'stderr' ? plainEntries(text, translator) : structuredEntries(text, format);
+  return translator === undefined ? entries : entries.map((entry) => inEnglish(entry, translator));
+}
+
+function inEnglish(entry: LogEntry, translator: Translator): LogEntry {
+  const severity = translator.severity(entry.severity);
+  const isTranslated = severity !== 'LOG' || entry.text.includes('PID');
+  return { ...entry, severity, text: isTranslated ? translator.message(entry.text) : entry.text };
+}
+
+function structuredEntries(text: string, format: 'csvlog' | 'jsonlog'): readonly LogEntry[] {
   return format === 'csvlog' ? csvRecords(text).map(fromCsv) : text.split('\n').flatMap(fromJson);
 }
 
@@ -46,11 +58,12 @@ function fromJson(line: string): readonly LogEntry[] {
   ];
 }
 
-function plainEntries(log: string): readonly LogEntry[] {
+function plainEntries(log: string, translator: Translator | undefined): readonly LogEntry[] {
   const entries: LogEntry[] = [];
   for (const { prefix, severity, text } of plainLines(log)) {
-    if (CONTINUATIONS.has(severity)) continue;
-    const last = severity === 'STATEMENT' ? entries.pop() : undefined;
+    const label = translator?.severity(severity) ?? severity;
+    if (CONTINUATIONS.has(label)) continue;
+    const last = label === 'STATEMENT' ? entries.pop() : undefined;
     entries.push(last === undefined ? { severity, text, ...sessionInPrefix(prefix) } : { ...last, statement: text });
   }
   return entries;

@@ -1,8 +1,7 @@
-// Maps translated server messages back to English, using the gettext catalogs that PostgreSQL itself uses.
-import { readdir, readFile } from 'node:fs/promises';
+// Recognizes server messages in any installed language, also where one quotes another.
 import { join } from 'node:path';
+import { type Catalog, catalogFiles, catalogIn, labelIn } from './catalogs.ts';
 
-const MO_MAGIC = 0x950412de;
 /** A printf conversion, optionally with an argument position. */
 const CONVERSION = /%(?:\d+\$)?[-\d.*]*(?:ll|l|z)?[a-zA-Z]|%<\w+>/g;
 
@@ -16,10 +15,10 @@ export class Translations {
   readonly #messages: Translation[] = [];
 
   /** Keeps the severities of a catalog, and the messages that `isWanted` accepts. */
-  add(catalog: Iterable<readonly [english: string, translated: string]>, isWanted: (english: string) => boolean): void {
+  add(catalog: Catalog, isWanted: (english: string) => boolean): void {
     for (const [format, translated] of catalog) {
-      if (/^(LOG|FATAL|ERROR|PANIC|WARNING|DETAIL: {2})$/.test(format))
-        this.#severities.set(/(\p{L}+)\P{L}*$/u.exec(translated)?.[1] ?? translated, format.replace(/:.*/, ''));
+      const label = labelIn(format, translated);
+      if (label !== undefined) this.#severities.set(...label);
       const english = format.replaceAll(CONVERSION, '0');
       if (!isWanted(english)) continue;
       const parts = translated.split(CONVERSION).map((part) => part.replaceAll(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`));
@@ -44,24 +43,7 @@ export async function loadTranslations(
   isWanted: (english: string) => boolean,
 ): Promise<Translations> {
   const translations = new Translations();
-  for (const root of new Set([join(dir, '../share/locale'), '/usr/share/locale'])) {
-    for (const language of await readdir(root).catch(() => [])) {
-      const path = join(root, language, 'LC_MESSAGES', `postgres-${majorVersion}.mo`);
-      await readFile(path)
-        .then((file) => translations.add(entriesOf(file), isWanted))
-        .catch(() => undefined);
-    }
-  }
+  for (const root of new Set([join(dir, '../share/locale'), '/usr/share/locale']))
+    for await (const file of catalogFiles(root, majorVersion)) translations.add(catalogIn(file), isWanted);
   return translations;
-}
-
-/** A .mo file has two tables of (length, offset) pairs: one for the originals and one for their translations. */
-function* entriesOf(file: Buffer): Generator<readonly [string, string]> {
-  const isLittleEndian = file.readUInt32LE(0) === MO_MAGIC;
-  const word = (at: number): number => (isLittleEndian ? file.readUInt32LE(at) : file.readUInt32BE(at));
-  const text = (table: number, index: number): string => {
-    const offset = word(table + 8 * index + 4);
-    return file.toString('utf8', offset, offset + word(table + 8 * index));
-  };
-  for (let index = 0; index < word(8); index += 1) yield [text(word(12), index), text(word(16), index)];
 }
