@@ -1,6 +1,7 @@
 // Removes secrets from query text, log lines and settings before they leave a member or enter a bundle.
 import { Redacted } from '../../core/model/redacted.ts';
 import { HIDDEN, isSecretPath, masked } from '../../core/settings/mask.ts';
+import { mentionsPassword, quotesStatement, untilFirstValue, withoutStrings } from './statement-strings.ts';
 
 /** `PASSWORD 'x'` in SQL, in any kind of quotes. The closing quote is missing if PostgreSQL has truncated the statement. */
 const SQL_PASSWORD =
@@ -20,6 +21,33 @@ const VALUE_START = /'|\$(?:[^\s\d$][^\s$]{0,62})?\$|(?<=\bpassword\b)|(?<=\bat 
 /** Replacing a shorter text everywhere would make a log unreadable. */
 const KNOWN_LENGTH_MIN = 4;
 const DEPTH_MAX = 16;
+
+/** For any view of statements. One that mentions a password shows none of its strings. */
+export function withoutStatementSecrets(statement: string, known: readonly string[]): string {
+  return mentionsPassword(statement)
+    ? hiddenByBoth(statement, known, withoutStrings)
+    : withoutSecretText(statement, known);
+}
+
+/** The same for the statements in a log entry. */
+export function withoutLoggedSecrets(entry: string, known: readonly string[]): string {
+  return mentionsPassword(entry) && quotesStatement(entry)
+    ? hiddenByBoth(entry, known, untilFirstValue)
+    : withoutSecretText(entry, known);
+}
+
+/**
+ * Applies `hide` and `withoutSecretText`. Whichever runs first can remove a quote or a keyword that the other relies on, so this
+ * tries both orders, and stops where their results differ.
+ */
+function hiddenByBoth(text: string, known: readonly string[], hide: (text: string) => string): string {
+  const [one, other] = [hide(withoutSecretText(text, known)), withoutSecretText(hide(text), known)];
+  if (one === other) return one;
+  let length = 0;
+  while (one[length] === other[length]) length += 1;
+  const shared = one.slice(0, length).trimEnd();
+  return shared.endsWith(HIDDEN) ? `${shared} ...` : `${shared} ${HIDDEN}`;
+}
 
 /** Masks the `known` secrets, and whatever has the form of one. */
 export function withoutSecretText(text: string, known: readonly string[] = []): string {

@@ -4,7 +4,7 @@ import type { LocalConfig } from '../../../config/local-config.ts';
 import { errorText } from '../../query.ts';
 import { LOG_SOURCES } from '../choices.ts';
 import type { LogsQuery } from '../requests.ts';
-import { secretsIn, withoutSecretText } from '../secrets.ts';
+import { secretsIn, withoutLoggedSecrets } from '../secrets.ts';
 import {
   type Cursor,
   inTimeOrder,
@@ -65,7 +65,7 @@ function newest(entries: readonly LogEntry[], secrets: readonly string[]): reado
   const kept: LogEntry[] = [];
   let bytes = 0;
   for (const entry of entries.toReversed()) {
-    const text = withoutSecretText(entry.text, secrets);
+    const text = withoutLoggedSecrets(entry.text, secrets);
     const shown = { ...entry, text: text.length > ENTRY_CHARS_MAX ? `${text.slice(0, ENTRY_CHARS_MAX)}...` : text };
     bytes += Buffer.byteLength(JSON.stringify(shown));
     if (bytes > BYTES_MAX) break;

@@ -8,9 +8,9 @@ import { DEFAULT_LIMIT, QUERY_SORTS, TABLE_SORTS } from '../choices.ts';
 import { ARCHIVER, RECEIVER, REPLICATION, SLOTS, WAL_END } from '../../health/facts/postgres-facts.ts';
 import type { StatsQuery } from '../requests.ts';
 import { errorText, jsonRows, selectRow, selectRows } from '../../query.ts';
-import { secretsIn, withoutSecretText } from '../secrets.ts';
+import { secretsIn, withoutStatementSecrets } from '../secrets.ts';
 import { connectionStats, lockStats, relationNames } from './activity.ts';
-import { statementStats } from './statements.ts';
+import { QUERY_CHARS_MAX, statementStats } from './statements.ts';
 import type { Stats, StatsData, StatsRequest } from './stats.ts';
 import type { StatsView } from './stats.ts';
 import { type DatabaseTables, databaseTables, topTables } from './tables.ts';
@@ -105,10 +105,13 @@ export function serverOf(member: LocalMember, { mayUseWalSender = false }: Serve
   return { name, sql, leftMs };
 }
 
+/** A long text is shortened last, because its end may mention the password that is at its start. */
 export function withMaskedQueries<Data extends object>(data: Data, secrets: readonly string[]): Data {
   if (!('rows' in data)) return data;
   const rows = (data.rows as readonly { readonly query?: string | null }[]).map((row) =>
-    typeof row.query === 'string' ? { ...row, query: withoutSecretText(row.query, secrets) } : row,
+    typeof row.query === 'string'
+      ? { ...row, query: withoutStatementSecrets(row.query, secrets).slice(0, QUERY_CHARS_MAX) }
+      : row,
   );
   return { ...data, rows };
 }

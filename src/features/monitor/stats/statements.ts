@@ -32,7 +32,7 @@ export async function createStatementsExtension(query: Query): Promise<void> {
 }
 
 const ORDERS = { mean: 'mean_ms', total: 'total_ms', calls: 'calls', rows: 'rows' } as const;
-const QUERY_CHARS_MAX = 4_000;
+export const QUERY_CHARS_MAX = 4_000;
 /** How much is read of all longer texts together, to find their variants. */
 const LONG_TEXTS_CHARS = 8_000_000;
 
@@ -91,9 +91,7 @@ function sumOf(entries: readonly [Entry, ...Entry[]]): QueryRow {
 }
 
 function withShortText(row: QueryRow): QueryRow {
-  if (row.query === null) return row;
-  const text = row.variants === 1 ? row.query : withShortLists(withoutLiterals(row.query));
-  return { ...row, query: text.slice(0, QUERY_CHARS_MAX) };
+  return row.query === null || row.variants === 1 ? row : { ...row, query: withShortLists(withoutLiterals(row.query)) };
 }
 
 function whyOff({ is_loaded: isLoaded, preload }: StatementsState): string {

@@ -8,16 +8,29 @@ const NUMBER = /\.?\d(?:[eE][+-]|[\w.])*/u;
 const COMMENT = /--[^\n\r]*|\/\*(?:(?!\/\*).)*?\*\//su;
 const UNCLEAR = /(?:['"$]|\/\*).*/su;
 const TOKEN = new RegExp(
-  `${NAME.source}|(?<value>${STRING.source}|${NUMBER.source})|(?<comment>${COMMENT.source})|(?<unclear>${UNCLEAR.source})|.`,
+  `${NAME.source}|(?<string>${STRING.source})|(?<number>${NUMBER.source})|(?<comment>${COMMENT.source})|(?<unclear>${UNCLEAR.source})|.`,
   'gsu',
 );
 
+const KINDS = ['string', 'number', 'comment', 'unclear'] as const;
+
+export interface SqlToken {
+  /** An `unclear` token is the whole rest of the text. */
+  readonly kind: (typeof KINDS)[number] | 'other';
+  readonly text: string;
+}
+
+export function* sqlTokens(statement: string): Generator<SqlToken> {
+  for (const { 0: text, groups = {} } of statement.matchAll(TOKEN))
+    yield { kind: KINDS.find((kind) => groups[kind] !== undefined) ?? 'other', text };
+}
+
 /** One line without comments, with `?` for each string and number. It stops where the end of a value is unclear, as in truncated text. */
 export function withoutLiterals(statement: string): string {
-  const tokens = [...statement.matchAll(TOKEN)].map(({ 0: text, groups = {} }) => {
-    if (groups['value'] !== undefined) return '?';
-    if (groups['comment'] !== undefined) return ' ';
-    return groups['unclear'] === undefined ? text : '…';
+  const tokens = Array.from(sqlTokens(statement), ({ kind, text }) => {
+    if (kind === 'string' || kind === 'number') return '?';
+    if (kind === 'comment') return ' ';
+    return kind === 'unclear' ? '…' : text;
   });
   return tokens.join('').replaceAll(/\s+/g, ' ').trim();
 }
