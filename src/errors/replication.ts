@@ -149,7 +149,7 @@ export const REPLICATION_ERRORS = {
   filesLost: defineError({
     code: 'KN8240',
     message: 'the data directory was changed under the running PostgreSQL: {detail}',
-    hint: 'once another member leads, this one is cloned again, or needs "kornakctl reinit" if pg_control is gone; if none can lead, run "kornakctl recover --plan"; to go back to a backup, use "kornakctl restore"',
+    hint: 'if the files were only renamed, move them back; otherwise, once another member leads, this one is cloned again, or needs "kornakctl reinit" if pg_control is gone; if none can lead, run "kornakctl recover --plan"; to go back to a backup, use "kornakctl restore"',
   }),
   standbysLockedOut: defineError({
     code: 'KN8241',

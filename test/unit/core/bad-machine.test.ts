@@ -92,6 +92,21 @@ describe('a server that has lost files', () => {
     expect(withStandbyAt(2000)).toEqual(['fence']);
   });
 
+  test('is not cloned while its files may still come back, unless an operator asks for it', () => {
+    const following = synchronous('b', ['c']);
+    const next = (lostFiles: LocalPostgres['lostFiles'], mem: Partial<Memory>) =>
+      decide(observation({ postgres: { ...down({}, true), lostFiles }, cluster: following }), memory(mem));
+    const { reclone } = next(DELETED, {}).memory;
+    expect(reclone?.cause).toBe('broken');
+    const waiting = next({ ...DELETED, mayEnd: true }, { reclone });
+    expect([waiting.rule, steps(waiting), waiting.memory.reclone]).toEqual(['H15', [], undefined]);
+    const asked = next(
+      { ...DELETED, mayEnd: true },
+      { reclone: { cause: 'reinitialize', why: '', fromLeader: false } },
+    );
+    expect(jobOf(asked)).toBeDefined();
+  });
+
   test('is not started to vote in a manual failover to another member', () => {
     const vacant = {
       ...cluster,

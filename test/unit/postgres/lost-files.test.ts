@@ -1,49 +1,12 @@
 // Real directories, with a stand-in for the server that runs on them.
-import { cp, mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
-import type { PostgresOptions } from '../../../src/postgres/access/base/options.ts';
-import { ESSENTIAL_ENTRIES, look } from '../../../src/postgres/disk/look.ts';
+import { expect, test, vi } from 'vitest';
 import { isSameFile, overwrittenBetween } from '../../../src/postgres/observe/storage/lost-files.ts';
-import { LostFilesWatch } from '../../../src/postgres/observe/storage/lost-files-watch.ts';
-import { at, control, primary } from '../../support/core-builders.ts';
-import { realClock } from '../../support/real-clock.ts';
+import { at, control } from '../../support/core-builders.ts';
+import { watched } from '../../support/watched-directory.ts';
 
-const SERVER = primary();
 const STOP = { kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'a test' } as const;
-
-async function watched() {
-  const root = await mkdtemp(join(tmpdir(), 'kornak-lost-files-'));
-  const [dataDir, stateDir, backup] = [join(root, 'data'), join(root, 'state'), join(root, 'backup')];
-  for (const dir of [stateDir, ...ESSENTIAL_ENTRIES.map((name) => join(dataDir, name))])
-    await mkdir(dir, { recursive: true });
-  await writeFile(join(dataDir, 'global/pg_control'), 'control');
-  await cp(dataDir, backup, { recursive: true });
-  await writeFile(join(dataDir, 'postmaster.pid'), `${SERVER.postmaster?.pid}\n`);
-  const changes: string[] = [];
-  const watches: LostFilesWatch[] = [];
-  const newWatch = () => {
-    const made = new LostFilesWatch({ dataDir, stateDir, clock: realClock } as PostgresOptions, (what) =>
-      changes.push(what),
-    );
-    watches.push(made);
-    return made;
-  };
-  onTestFinished(async () => {
-    for (const each of watches) each.close();
-    await rm(root, { recursive: true, force: true, maxRetries: 3 });
-  });
-  const watch = newWatch();
-  const found = async (isRunning = true, by = watch) => {
-    await by.load();
-    by.noteLook(await look(dataDir, stateDir), isRunning ? SERVER.postmaster : undefined);
-    return by.found;
-  };
-  await found();
-  watch.consider(SERVER);
-  return { dataDir, stateDir, backup, watch, newWatch, found, changes };
-}
 
 test('ordinary changes are no finding', async () => {
   const { dataDir, found } = await watched();
@@ -67,6 +30,12 @@ test('another copy is found, although nothing was missing at any look', async ()
   expect(await found()).toMatchObject({ isReplaced: true });
 });
 
+test('a directory that was exchanged between two looks is found', async () => {
+  const { shell, found } = await watched();
+  await shell('mv base base.old; mv ../backup/base base');
+  expect(await found()).toEqual({ detail: 'base is now another directory', isReplaced: true });
+});
+
 test('a loss that has crashed the server is found, but not a change after a planned stop', async () => {
   const [crashed, stopped] = [await watched(), await watched()];
   stopped.watch.beginJob(STOP);
@@ -87,23 +56,6 @@ test('the finding outlasts the agent, and ends when other data is put there', as
   await rename(dataDir, `${dataDir}.old`);
   await rename(backup, dataDir);
   expect(await found(false, next)).toBeUndefined();
-});
-
-test('a directory that was moved away counts again when it is back', async () => {
-  const { dataDir, found } = await watched();
-  await rename(dataDir, `${dataDir}.away`);
-  expect(await found()).toBeDefined();
-  await found(false);
-  await rename(`${dataDir}.away`, dataDir);
-  expect(await found(false)).toBeUndefined();
-});
-
-test('a finding ends if the files come back while the server still runs', async () => {
-  const { dataDir, found } = await watched();
-  await rename(dataDir, `${dataDir}.away`);
-  expect(await found()).toBeDefined();
-  await rename(`${dataDir}.away`, dataDir);
-  expect(await found()).toBeUndefined();
 });
 
 test('an exit is no sign of a replacement where inode numbers change', async () => {

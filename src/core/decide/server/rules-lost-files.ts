@@ -1,9 +1,11 @@
 // A server whose files are deleted or replaced keeps running on the ones that it has open (docs/adr/0072-lost-files.md).
+import type { Problem } from '../../../errors/problem.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { Context, Rule, Ruling } from '../context.ts';
 import { isFailoverPossible } from '../failover/failover-possible.ts';
 import { LIMITS } from '../limits.ts';
-import { asDebug } from '../problem-ruling.ts';
+import { asDebug, asError } from '../problem-ruling.ts';
+import { forcedCandidate } from '../wal/wal-state.ts';
 import { lostFilesProblem } from './own-fitness.ts';
 
 /**
@@ -22,6 +24,18 @@ function resignation({ held, mem }: Context, why: string): Partial<Memory> | und
   return { yielding: { kind: 'failing', why, term: held.term, hasLostFiles: true }, switchover: undefined };
 }
 
+/**
+ * A clone would set aside data that may be intact, and a start would create other files in the place of the missing ones. So both wait
+ * while the finding may end, unless an operator has asked for them. If it stays, K30 decides on the clone again.
+ */
+function awaitFiles(ctx: Context, problem: Problem): Ruling | undefined {
+  const { obs, mem, held, leader, me, view } = ctx;
+  if (obs.postgres.lostFiles?.mayEnd !== true || held !== undefined || leader?.name === me) return undefined;
+  if (obs.job !== undefined || obs.requests.length > 0) return undefined;
+  if (mem.reclone?.cause === 'reinitialize' || forcedCandidate(view) === me) return undefined;
+  return { ...asError(problem), memory: { reclone: undefined }, wakeInMs: LIMITS.primaryQuietMs };
+}
+
 /** A shutdown checkpoint would be written to the wrong files, so the server is killed. */
 function killServer(ctx: Context): Ruling | undefined {
   const { mem, obs, nowMs } = ctx;
@@ -32,7 +46,8 @@ function killServer(ctx: Context): Ruling | undefined {
   const event = { kind: 'member.unfit', text: `${ctx.me}: ${why}`, level: 'ERROR', problem } as const;
   // The kill is repeated until the server is gone, but reported only once.
   const ruling = { ...asDebug(problem), events: mem.fencingSinceMs === undefined ? [event] : [] };
-  if (obs.postgres.postmaster === undefined) return memory && { ...ruling, memory, wakeInMs: 0 };
+  if (obs.postgres.postmaster === undefined)
+    return memory === undefined ? awaitFiles(ctx, problem) : { ...ruling, memory, wakeInMs: 0 };
   return {
     ...ruling,
     steps: [{ kind: 'fence', why }],
@@ -42,5 +57,9 @@ function killServer(ctx: Context): Ruling | undefined {
 }
 
 export const LOST_FILES_RULES: readonly Rule[] = [
-  { id: 'H15', title: 'kill a server whose files were deleted or replaced', match: killServer },
+  {
+    id: 'H15',
+    title: 'kill a server whose files were deleted or replaced, and wait briefly for renamed ones',
+    match: killServer,
+  },
 ];

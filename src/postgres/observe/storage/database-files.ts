@@ -6,47 +6,75 @@ import type { Sql } from '../../access/sql/sql-connection.ts';
 const EVERY_MS = 10_000;
 
 /** The databases in the default tablespace. An interrupted DROP DATABASE leaves a row with a limit of -2 and no files. */
-const DATABASES = `SELECT oid::text, datname, pg_stat_file('base/' || oid || '/PG_VERSION', true) IS NULL AS is_missing
-  FROM pg_database WHERE dattablespace = 1663 AND datconnlimit <> -2 AND NOT pg_is_in_recovery()`;
+const DATABASES = `SELECT oid::text, datname,
+    extract(epoch FROM (pg_stat_file('base/' || oid || '/PG_VERSION', true)).change)::bigint::text AS changed
+  FROM pg_database WHERE dattablespace = 1663 AND datconnlimit <> -2`;
 /** DROP DATABASE removes the files before it commits, and holds this lock until afterwards. */
 const LOCKED = `SELECT objid::text AS oid FROM pg_locks
   WHERE locktype = 'object' AND classid = 'pg_database'::regclass AND mode = 'AccessExclusiveLock' AND granted`;
 
+export interface LostDatabase {
+  readonly oid: string;
+  /** The ctime that its PG_VERSION had. A rename of the directory keeps that time, and a copy does not. */
+  readonly changed?: string | undefined;
+}
+
+export interface DatabaseLoss extends LostFiles {
+  readonly database?: LostDatabase | undefined;
+}
+
 export class DatabaseFiles {
-  /** The result of the last check. */
-  lost: LostFiles | undefined;
   /** What was missing at the first check as a primary may be missing on every member, and must not end each of them in turn. */
-  #inherited: ReadonlySet<unknown> | undefined;
+  #inherited: ReadonlySet<string> | undefined;
+  #changed = new Map<string, string | undefined>();
   #dueMs = 0;
 
   /** The data was replaced. */
   forget(): void {
     this.#inherited = undefined;
+    this.#changed.clear();
   }
 
-  /** Does nothing unless a check is due. */
-  async check(sql: Sql, deadline: Deadline): Promise<void> {
+  /** Returns undefined unless a check is due. `before` is a loss that lasts until the database is dropped or back. */
+  async check(
+    sql: Sql,
+    before: DatabaseLoss | undefined,
+    deadline: Deadline,
+  ): Promise<{ readonly lost: DatabaseLoss | undefined } | undefined> {
     const nowMs = deadline.clock.bootMs();
-    if (nowMs < this.#dueMs) return;
+    if (nowMs < this.#dueMs) return undefined;
     this.#dueMs = nowMs + EVERY_MS;
-    this.lost = await this.#findLoss(sql, deadline);
-  }
-
-  async #findLoss(sql: Sql, deadline: Deadline): Promise<LostFiles | undefined> {
-    const suspects = await this.#missing(sql, deadline);
-    if (suspects.size === 0) return undefined;
+    const suspects = await this.#missing(sql, before, deadline);
+    if (suspects.size === 0) return { lost: undefined };
     const locked = new Set((await sql.query(LOCKED, deadline)).map(({ oid }) => oid));
-    const lost = [...(await this.#missing(sql, deadline))].find(([oid]) => suspects.has(oid) && !locked.has(oid));
-    return lost && { detail: `the directory of database "${lost[1]}" is gone`, isReplaced: false, isOneDatabase: true };
+    const missing = await this.#missing(sql, before, deadline);
+    if (before?.database !== undefined && missing.has(before.database.oid)) return { lost: before };
+    const [oid, name] = [...missing].find(([each]) => suspects.has(each) && !locked.has(each)) ?? [];
+    if (oid === undefined) return { lost: undefined };
+    const detail = `the directory of database "${name}" is gone`;
+    return {
+      lost: { detail, isReplaced: false, isOneDatabase: true, database: { oid, changed: this.#changed.get(oid) } },
+    };
   }
 
   /** The names by OID. */
-  async #missing(sql: Sql, deadline: Deadline): Promise<ReadonlyMap<unknown, string>> {
-    const rows = await sql.query(DATABASES, deadline);
-    const missing = rows.filter(({ is_missing }) => is_missing === true);
-    // A standby returns no rows.
-    this.#inherited = rows.length === 0 ? undefined : (this.#inherited ?? new Set(missing.map(({ oid }) => oid)));
-    const lost = missing.filter(({ oid }) => this.#inherited?.has(oid) === false);
-    return new Map(lost.map(({ oid, datname }) => [oid, String(datname)]));
+  async #missing(sql: Sql, before: DatabaseLoss | undefined, deadline: Deadline): Promise<ReadonlyMap<string, string>> {
+    const text = before === undefined ? `${DATABASES} AND NOT pg_is_in_recovery()` : DATABASES;
+    const rows = (await sql.query(text, deadline)).map(({ oid, datname, changed }) => ({
+      oid: String(oid),
+      name: String(datname),
+      changed: typeof changed === 'string' ? changed : undefined,
+    }));
+    const lost = before?.database;
+    const missing = rows.filter(
+      ({ oid, changed }) => changed === undefined || (oid === lost?.oid && changed !== lost.changed),
+    );
+    this.#changed = new Map(rows.map(({ oid, changed }) => [oid, changed ?? this.#changed.get(oid)]));
+    // A standby returns no rows. After a restart, the database that this member has lost itself is not inherited.
+    const inherited = missing.filter(({ oid }) => before === undefined || (lost !== undefined && oid !== lost.oid));
+    this.#inherited = rows.length === 0 ? undefined : (this.#inherited ?? new Set(inherited.map(({ oid }) => oid)));
+    return new Map(
+      missing.filter(({ oid }) => this.#inherited?.has(oid) === false).map(({ oid, name }) => [oid, name]),
+    );
   }
 }

@@ -4,7 +4,7 @@ import type { ControlData, LostFiles } from '../../../core/model/local-postgres.
 import { lsnToText } from '../../../core/model/lsn.ts';
 import type { DirectoryFacts, FileIdentity } from '../../disk/protocol.ts';
 
-type Look = Pick<DirectoryFacts, 'essentials' | 'controlFile' | 'hasBackupLabel' | 'pidFile'>;
+type Look = Pick<DirectoryFacts, 'essentials' | 'controlFile' | 'hasBackupLabel' | 'pidFile' | 'directories'>;
 
 /** Without a birth time, the file system reports the time of the last change in its place. */
 export function isSameFile(before: FileIdentity | undefined, now: FileIdentity | undefined): boolean {
@@ -40,6 +40,19 @@ export function lostBetween(before: Look, now: Look): LostFiles | undefined {
   ];
   if (gone.length === 0) return undefined;
   return { detail: `${gone.join(', ')} ${gone.length === 1 ? 'is' : 'are'} gone`, isReplaced: false };
+}
+
+/** Finds a directory that was exchanged between two looks. The second sign is that the kernel reported a change of that name. */
+export function exchangedBetween(
+  before: Look,
+  now: Look,
+  hasChanged: (name: string) => boolean,
+): LostFiles | undefined {
+  const name = now.essentials?.find((each) => {
+    const [old, found] = [before.directories?.[each], now.directories?.[each]];
+    return old !== undefined && found !== undefined && !isSameFile(old, found) && hasChanged(each);
+  });
+  return name === undefined ? undefined : { detail: `${name} is now another directory`, isReplaced: true };
 }
 
 /** Finds files that were overwritten in place: the checkpoint of a running primary only moves forward. */
