@@ -40,7 +40,14 @@ export async function prepare({ config, place }: LoadedConfig, cluster: ClusterA
   // Lock first. A second agent would otherwise report ports in use, which hides the real cause.
   if (!isNew) lockDataDir(stateDir, dataDir);
   await requireOversight(dataDir);
-  const found = await checkEnvironment(config, { env: process.env, isStrict: false, ignoresPorts: false, place });
+  const isUnfinished = await hasUnfinishedWork(config);
+  const found = await checkEnvironment(config, {
+    env: process.env,
+    isStrict: false,
+    ignoresPorts: false,
+    isUnfinished,
+    place,
+  });
   if (found.some(({ severity }) => severity === 'error')) throw refusalFor(found);
   await refusePendingRestore(config, { dataDir, stateDir }, cluster);
   const runAs = accountFor(dataDir);
@@ -56,6 +63,11 @@ export async function prepare({ config, place }: LoadedConfig, cluster: ClusterA
     isNew,
     takeover: await takeoverOf(config, dataDir),
   };
+}
+
+/** A marker that this user cannot read proves nothing. */
+export async function hasUnfinishedWork(config: LocalConfig): Promise<boolean> {
+  return (await unfinishedWork({ stateDir: stateDirOf(config) }).catch(() => undefined)) !== undefined;
 }
 
 /** Before anything else is written to etcd or to the data directory. */

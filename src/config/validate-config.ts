@@ -2,6 +2,7 @@ import { checkEnvironment } from './checks/check-environment.ts';
 import type { Environment } from './sources/environment.ts';
 import type { Finding } from './finding.ts';
 import { errorsFirst, type Loaded, loadAtStart } from './load.ts';
+import type { LocalConfig } from './local-config.ts';
 
 export interface ValidateArguments {
   readonly paths: readonly string[];
@@ -13,10 +14,14 @@ export interface ValidateArguments {
 }
 
 /** Checks a configuration and this host, and returns all findings, errors first. Starts and changes nothing. */
-export async function validateConfig(args: ValidateArguments): Promise<Loaded> {
+export async function validateConfig(
+  args: ValidateArguments,
+  hasUnfinishedWork?: (config: LocalConfig) => Promise<boolean>,
+): Promise<Loaded> {
   const loaded = await loadAtStart(args.paths, args.env);
   const { config, findings, place } = loaded;
-  const observed = config === undefined ? [] : await checkEnvironment(config, { ...args, place });
+  const isUnfinished = config && (await hasUnfinishedWork?.(config));
+  const observed = config === undefined ? [] : await checkEnvironment(config, { ...args, place, isUnfinished });
   const all = [...observed, ...findings].map((found): Finding =>
     found.isTolerated || (args.isStrict && (found.kind === 'unknownKey' || found.kind === 'unknownSecurityKey'))
       ? { ...found, severity: 'error' }

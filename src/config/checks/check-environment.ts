@@ -15,13 +15,15 @@ export interface CheckOptions {
   readonly isStrict: boolean;
   /** Do not check whether the ports are free. */
   readonly ignoresPorts: boolean;
+  /** The agent's marker says that it was filling the data directory, which may therefore lack any file. */
+  readonly isUnfinished?: boolean | undefined;
   readonly place: (path: Path) => Location | undefined;
 }
 
 /** Checks the configuration against this host. Changes nothing. */
 export async function checkEnvironment(config: LocalConfig, options: CheckOptions): Promise<readonly Finding[]> {
   const observed = await Promise.all([
-    checkDataDirectory(config),
+    checkDataDirectory(config, options),
     checkPrograms(config, options.env),
     checkCommands(config, options.env),
     checkFiles(config),
@@ -38,12 +40,15 @@ function isContent(name: string): boolean {
   return !name.startsWith('.') && name !== 'lost+found';
 }
 
-async function checkDataDirectory({ postgresql }: LocalConfig): Promise<readonly Observed[]> {
+async function checkDataDirectory(
+  { postgresql }: LocalConfig,
+  { isUnfinished }: CheckOptions,
+): Promise<readonly Observed[]> {
   const { dataDir } = postgresql;
   const at = { path: ['postgresql', 'data_dir'], value: dataDir, kind: 'unusableDataDirectory' } as const;
   try {
     const names = (await readdir(dataDir)).filter(isContent);
-    if (names.length === 0 || (await dataDirectoryMajor(dataDir)) !== undefined) return [];
+    if (names.length === 0 || isUnfinished === true || (await dataDirectoryMajor(dataDir)) !== undefined) return [];
     const remedy = 'choose an empty directory, or move its contents elsewhere';
     return [{ ...at, reason: 'is not empty and is not a PostgreSQL data directory', remedy, severity: 'error' }];
   } catch (thrown) {

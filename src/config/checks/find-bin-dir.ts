@@ -68,10 +68,10 @@ async function isExecutable(file: string): Promise<boolean> {
   );
 }
 
-/** The major version in PG_VERSION; undefined where it cannot be read. */
+/** The major version in PG_VERSION; undefined where it cannot be read. After a power cut, a new file may be empty or zeroed. */
 export async function dataDirectoryMajor(dataDir: string): Promise<string | undefined> {
   return readFile(join(dataDir, 'PG_VERSION'), 'utf8').then(
-    (text) => text.trim(),
+    (text) => /^[0-9.]+/.exec(text.trim())?.[0],
     () => undefined,
   );
 }

@@ -156,6 +156,17 @@ export const DATA_ERRORS = {
     message: 'the saved data is still being deleted after {minutes} minutes',
     hint: 'the deletion continues; check "kornakctl divergence list" later',
   }),
+  unknownFilesKept: defineError({
+    code: 'KN5250',
+    message: '{dir} held files that may not come from the interrupted clone: {names}; they were moved to {to}',
+    hint: 'delete them there if you do not need them',
+  }),
+  unknownFilesTooLarge: defineError({
+    code: 'KN5251',
+    message:
+      '{dir} holds files that may not come from the interrupted clone: {names}; they are too large to keep in {stateDir}, and were not deleted',
+    hint: 'move or delete them; the clone then starts again',
+  }),
   markerOutdated: defineError({
     code: 'KN5224',
     message:

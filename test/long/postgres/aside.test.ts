@@ -8,8 +8,10 @@ import {
   readdirSync,
   readFileSync,
   readlinkSync,
+  renameSync,
   rmSync,
   truncateSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
@@ -34,6 +36,12 @@ function mountsRefused(): string | undefined {
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
+}
+
+/** A real clone writes its marker before its files. */
+function backdateMarker({ options }: PostgresMember): void {
+  const before = new Date(Date.now() - 60_000);
+  utimesSync(join(options.stateDir, 'unfinished'), before, before);
 }
 
 const refused = mountsRefused();
@@ -156,6 +164,7 @@ describe('setting data aside', () => {
     rmSync(join(b.options.dataDir, 'global/pg_control'));
     writeFileSync(join(b.options.stateDir, 'unfinished'), 'clone\n');
     writeFileSync(join(b.options.stateDir, 'clone-tablespaces'), space);
+    backdateMarker(b);
     await b.done({ kind: 'setAside', work: 'clone' });
     expect(readdirSync(space)).toEqual([]);
     await b.done(copy());
@@ -238,7 +247,16 @@ describe('setting data aside', () => {
       // With pg_control, which a clone writes last, the files may be a backup that was restored by hand.
       expect((await m.problem({ kind: 'setAside', work: 'clone' })).code).toBe(POSTGRES_ERRORS.noRoomToKeep.code);
       rmSync(join(m.options.dataDir, 'global/pg_control'));
+      // Neither is a file deleted that no clone writes. A small one is copied to the state directory.
+      backdateMarker(m);
+      expect((await m.problem({ kind: 'setAside', work: 'clone' })).code).toBe(
+        POSTGRES_ERRORS.unknownFilesTooLarge.code,
+      );
+      renameSync(large, join(m.options.dataDir, 'base/large'));
+      writeFileSync(join(m.options.dataDir, 'notes.txt'), '');
       await m.done({ kind: 'setAside', work: 'clone' });
+      const kept = join(m.options.stateDir, 'set-aside');
+      expect(readdirSync(kept).flatMap((name) => readdirSync(join(kept, name)))).toEqual(['notes.txt']);
       expect((await m.observe()).data).toEqual({ kind: 'empty' });
       await m.done(copy());
       await m.done({ kind: 'startStandby', follow: a.asTarget(undefined), settings: SETTINGS });

@@ -23,6 +23,8 @@ export interface Relocation {
    * entries go to the state directory. delete: the same, but they do not fit there.
    */
   readonly how: 'rename' | 'move' | 'copy' | 'delete';
+  /** Only these entries leave the directory, which is then never renamed. */
+  readonly names?: readonly string[] | undefined;
 }
 
 /** Reverts the steps taken so far when run in reverse order. */
@@ -34,17 +36,22 @@ export function nameInStateDir({ stateDir }: Pick<PostgresOptions, 'stateDir'>, 
 }
 
 /** Changes nothing. Throws if the directory cannot be emptied at all. */
-export async function planRelocation(options: PostgresOptions, from: string, suffix: string): Promise<Relocation> {
+export async function planRelocation(
+  options: PostgresOptions,
+  from: string,
+  suffix: string,
+  names?: readonly string[],
+): Promise<Relocation> {
   const mounts = await mountPoints();
   await assertNoMountInside(from);
   if (mountInTheWay(mounts, from) === undefined && (await isWritable(dirname(from))))
-    return { from, to: `${from}${suffix}`, how: 'rename' };
+    return { from, to: `${from}${suffix}`, how: names === undefined ? 'rename' : 'move', names };
   const to = `${nameInStateDir(options, from)}${suffix}`;
-  if (mountOf(mounts, from) === mountOf(mounts, realPath(options.stateDir))) return { from, to, how: 'move' };
+  if (mountOf(mounts, from) === mountOf(mounts, realPath(options.stateDir))) return { from, to, how: 'move', names };
   await assertDeletable(from);
   const { bavail, bsize } = await statfs(options.stateDir);
   const limit = Math.min(COPY_BYTES_MAX, bavail * bsize * COPY_SHARE_MAX);
-  return { from, to, how: (await sizeUpTo(await entriesOf(from), limit)) <= limit ? 'copy' : 'delete' };
+  return { from, to, names, how: (await sizeUpTo(await entriesOf(from, names), limit)) <= limit ? 'copy' : 'delete' };
 }
 
 export async function assertNoMountInside(path: string): Promise<void> {
@@ -76,7 +83,7 @@ export async function canResume({ from, to, how }: Relocation): Promise<boolean>
 /** The step that can be undone: afterwards the contents are at `to`, unless they are to be deleted. */
 export async function beginRelocation(
   { options, deadline }: { readonly options: Pick<PostgresOptions, 'runAs'>; readonly deadline: Deadline },
-  { from, to, how }: Relocation,
+  { from, to, how, names }: Relocation,
   undo: UndoLog,
 ): Promise<void> {
   if (how === 'delete') return;
@@ -85,7 +92,7 @@ export async function beginRelocation(
   if (isResumed && !(await canResume({ from, to, how })))
     throw new JobFailure(POSTGRES_ERRORS.destinationExists({ path: to }));
   await ensureDirectory(to, options.runAs);
-  const entries = await entriesOf(from);
+  const entries = await entriesOf(from, names);
   if (how === 'move') {
     if (!isResumed) undo.push(() => rmdir(to));
     for (const path of entries) await renameUndoably(path, to + path.slice(from.length), undo);
@@ -101,9 +108,10 @@ export async function beginRelocation(
 }
 
 /** The step that cannot be undone: deletes what is still in the directory. */
-export async function finishRelocation({ from, how }: Relocation): Promise<void> {
+export async function finishRelocation({ from, how, names }: Relocation): Promise<void> {
   if (how === 'rename') return;
-  await removeEntries(from, ['lost+found']);
+  if (names === undefined) await removeEntries(from, ['lost+found']);
+  else for (const path of await entriesOf(from, names)) await removeTree(path);
   await syncDirectory(from);
 }
 
@@ -114,8 +122,8 @@ async function renameUndoably(from: string, to: string, undo: UndoLog): Promise<
 }
 
 /** lost+found belongs to the file system. */
-async function entriesOf(path: string): Promise<readonly string[]> {
-  return (await readdir(path)).filter((name) => name !== 'lost+found').map((name) => join(path, name));
+async function entriesOf(path: string, names?: readonly string[]): Promise<readonly string[]> {
+  return (names ?? (await readdir(path))).filter((name) => name !== 'lost+found').map((name) => join(path, name));
 }
 
 /** Stops counting once the total exceeds `limit`. Follows no links. */

@@ -1,9 +1,16 @@
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { UnfinishedWork } from '../../../core/model/local-postgres.ts';
 import type { PostgresOptions } from '../base/options.ts';
-import { ensureDirectory, exists, readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
+import {
+  ensureDirectory,
+  exists,
+  readIfPresent,
+  removeFile,
+  replaceFile,
+  writeFileIfChanged,
+} from '../../../system/write-file.ts';
 
 type Place = Pick<PostgresOptions, 'dataDir' | 'stateDir' | 'runAs'>;
 
@@ -66,7 +73,8 @@ async function writeMark(options: Place, text: string, covered?: string): Promis
 /** Records that the marker describes the files that are in the data directory now. */
 export async function coverFiles(options: Place, digest?: string): Promise<void> {
   const target = { path: coveredOf(options), mode: 0o600, owner: options.runAs };
-  await writeFileIfChanged(target, digest ?? (await controlDigest(options)) ?? '');
+  // It is written even if it is unchanged, because its time counts too.
+  await replaceFile(target, digest ?? (await controlDigest(options)) ?? '');
 }
 
 /**
@@ -77,6 +85,23 @@ export async function isMarkOutdated(options: Place): Promise<boolean> {
   if (!(await exists(markOf(options)))) return false;
   const digest = await controlDigest(options);
   return digest !== undefined && digest !== (await readIfPresent(coveredOf(options)));
+}
+
+export interface CopyMark {
+  /** begun: a copy into empty directories began at `atMs`. covered: the files that were there at `atMs` may be deleted or overwritten. */
+  readonly kind: 'begun' | 'covered';
+  readonly atMs: number;
+}
+
+/** Undefined unless the marker is that of a clone, and still describes the data directory. */
+export async function copyMark(options: Place): Promise<CopyMark | undefined> {
+  const text = (await readIfPresent(markOf(options))) ?? '';
+  const kept = keptFrom(text);
+  if ((kept?.work ?? unfinishedFrom(text)) !== 'clone' || (await isMarkOutdated(options))) return undefined;
+  const covered = await readIfPresent(coveredOf(options));
+  const isBegun = kept === undefined && (covered ?? '') === '';
+  const { mtimeMs } = await stat(isBegun || covered === undefined ? markOf(options) : coveredOf(options));
+  return { kind: isBegun ? 'begun' : 'covered', atMs: mtimeMs };
 }
 
 async function controlDigest({ dataDir }: Place): Promise<string | undefined> {

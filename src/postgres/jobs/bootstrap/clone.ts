@@ -41,6 +41,7 @@ import {
   prepareFilledDirectory,
 } from '../../access/data/prepare-directory.ts';
 import { releaseKeptData } from '../directories/set-aside.ts';
+import { keepUnknownFiles } from '../directories/unknown-files.ts';
 import { accessProblem } from '../../access/sql/access-problem.ts';
 import { assertNotCancelled, assertStopped, type JobContext, tool } from '../context/job-context.ts';
 import { type ToolLogin, withToolLogin } from '../context/tool-login.ts';
@@ -60,8 +61,13 @@ export async function clone(context: JobContext, job: Clone): Promise<JobFacts> 
   if (!(await isEmptyDirectory(options.dataDir)) && (await keptData(options)) === undefined) {
     throw new JobFailure(POSTGRES_ERRORS.dataDirectoryNotEmpty({ dataDir: options.dataDir }));
   }
+  await keepUnknownFiles(context);
   // The data directory is cleared before the tablespaces, and the agent may have died in between.
-  if ((await unfinishedWork(options)) === 'clone') await emptyTablespaces(options);
+  if ((await unfinishedWork(options)) === 'clone') {
+    await emptyTablespaces(options);
+    // The marker's time must be that of the new copy.
+    await clearUnfinished(options);
+  }
   // The list of an earlier clone must not be used with the marker of this one.
   await forgetTablespaces(options);
   await copy(context, job);

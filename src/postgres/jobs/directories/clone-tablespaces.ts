@@ -35,13 +35,13 @@ export async function noteTablespaces(context: JobContext, from: FollowTarget): 
 export async function untrackTablespace(options: PostgresOptions, path: string): Promise<void> {
   await write(
     options,
-    (await noted(options)).filter((each) => each !== path),
+    (await notedDirectories(options)).filter((each) => each !== path),
   );
 }
 
 /** Deletes what a failed or interrupted clone left in the recorded directories. Its source still has all of it. */
 export async function emptyTablespaces(options: PostgresOptions): Promise<void> {
-  for (const path of await noted(options)) if (!(await isEmptyDirectory(path))) await emptyDirectory(path);
+  for (const path of await notedDirectories(options)) if (!(await isEmptyDirectory(path))) await emptyDirectory(path);
 }
 
 export async function forgetTablespaces(options: Pick<PostgresOptions, 'stateDir'>): Promise<void> {
@@ -89,7 +89,7 @@ function valuesOf(args: readonly string[], name: string): readonly string[] {
   });
 }
 
-async function noted(options: PostgresOptions): Promise<readonly string[]> {
+export async function notedDirectories(options: PostgresOptions): Promise<readonly string[]> {
   const text = await readIfPresent(fileOf(options));
   return (text ?? '').split('\0').filter((path) => path.startsWith('/'));
 }

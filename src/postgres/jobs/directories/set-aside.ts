@@ -43,6 +43,7 @@ import type { Deadline } from '../../../system/deadline.ts';
 import type { Shortage } from '../../../system/disk-space.ts';
 import { doesSourceAnswer, shortageBeside } from './clone-space.ts';
 import { assertBelowLimit, namesOf, noteLeftovers, removeInterruptedClones } from './earlier-copies.ts';
+import { keepUnknownFiles } from './unknown-files.ts';
 import { keepBacklog } from '../archiving/backlog-archiver.ts';
 
 type SetAside = Extract<Job, { kind: 'setAside' }>;
@@ -59,6 +60,7 @@ export async function setAside(context: JobContext, job: SetAside): Promise<JobF
   const { options } = context;
   assertStopped(context);
   await killDataWriters(context);
+  await keepUnknownFiles(context);
   if (job.work === 'diverged') await keepBacklog(context, 'replaced');
   if (job.work !== 'bootstrap' && (await isMarkOutdated(options))) await keepUnknownData(context);
   else if ((await interruptedMove(options)) !== undefined) await clearDataDirectory(context, job);

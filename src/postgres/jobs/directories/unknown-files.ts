@@ -1,0 +1,84 @@
+// Saves the files that someone else has put beside an interrupted copy, because the copy itself may be deleted.
+import type { Stats } from 'node:fs';
+import { lstat, readdir } from 'node:fs/promises';
+import { uptime } from 'node:os';
+import { join } from 'node:path';
+import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
+import { fileTime } from '../../../system/file-time.ts';
+import { walkTree } from '../../../system/file-tree.ts';
+import { JobFailure } from '../../access/base/job-failure.ts';
+import type { PostgresOptions } from '../../access/base/options.ts';
+import { withHint } from '../../access/base/problems.ts';
+import { isEmptyDirectory } from '../../access/data/data-directory.ts';
+import { beginRelocation, finishRelocation, planRelocation } from '../../access/data/relocate.ts';
+import { type CopyMark, copyMark } from '../../access/data/unfinished-mark.ts';
+import { realPath } from '../../access/processes/find-postmaster.ts';
+import { isForeignEntry } from '../../disk/look.ts';
+import type { JobContext } from '../context/job-context.ts';
+import { notedDirectories } from './clone-tablespaces.ts';
+
+/** The entries that PostgreSQL, pgBackRest or an agent creates at the top of a data directory. */
+const IN_DATA_DIRECTORY = [
+  /^(PG_VERSION|base|global|log|current_logfiles|postmaster\.(pid|opts)|(standby|recovery)\.signal)$/,
+  /^pg_(commit_ts|dynshmem|log|logical|multixact|notify|replslot|serial|snapshots|stat|stat_tmp|subtrans|tblspc|twophase|wal|xact)$/,
+  /^(postgresql(\.base|\.auto)?|pg_hba|pg_ident|pg_hosts)\.conf(\.backup)?$/,
+  /^(backup_label|backup_manifest|tablespace_map)(\.old|\.tmp)?$/,
+  /^(\.kornak.*|patroni\.dynamic\.json|backup\.manifest|.*\.pgbackrest\.tmp)$/,
+];
+/** The same for a tablespace, and for a WAL directory. */
+const IN_LINKED_DIRECTORY = [/^PG_\d+_\d+$/, /^([0-9A-F]{8,24}(\..+)?|archive_status|summaries)$/];
+/** File systems round their times differently. */
+const TOLERANCE_MS = 2_000;
+const NAMES_SHOWN = 5;
+
+/** Moves everything that the marked copy cannot have written out of its directories. Throws if there is no room to keep that. */
+export async function keepUnknownFiles(context: JobContext): Promise<void> {
+  const { options } = context;
+  const mark = await copyMark(options);
+  if (mark === undefined) return;
+  const dataDir = realPath(options.dataDir);
+  for (const dir of [dataDir, ...(await notedDirectories(options)).map((path) => realPath(path))]) {
+    if (await isEmptyDirectory(dir)) continue;
+    const [patterns, isSpared] =
+      dir === dataDir
+        ? [IN_DATA_DIRECTORY, (name: string): boolean => name === 'lost+found']
+        : [IN_LINKED_DIRECTORY, isForeignEntry];
+    const unknown: string[] = [];
+    for (const name of (await readdir(dir)).filter((each) => !isSpared(each))) {
+      const hasKnownName = patterns.some((pattern) => pattern.test(name));
+      if (!(await isOwn(context, mark, join(dir, name), hasKnownName))) unknown.push(name);
+    }
+    if (unknown.length > 0) await moveOut(context, dir, unknown.toSorted());
+  }
+}
+
+async function isOwn(context: JobContext, mark: CopyMark, path: string, hasKnownName: boolean): Promise<boolean> {
+  const stats = await lstat(path);
+  if (mark.kind === 'covered') return hasKnownName || stats.ctimeMs <= mark.atMs;
+  const isOfCopy = timeTest(context.options, mark.atMs);
+  if (!hasKnownName || !isOfCopy(stats)) return false;
+  if (!stats.isDirectory()) return true;
+  for await (const entry of walkTree(path, { signal: context.deadline.signal }))
+    if (!isOfCopy(await lstat(entry.path))) return false;
+  return true;
+}
+
+/** A copy writes its files after its marker, and nothing after the next boot. Only pg_basebackup is known to keep no old times. */
+function timeTest({ clock, replicaMethods = [], namedMethods = {} }: PostgresOptions, beganMs: number) {
+  const mayKeepTimes = [...replicaMethods, ...Object.values(namedMethods)].some((method) => method !== 'basebackup');
+  const bootMs = Date.parse(clock.wallAt()) - uptime() * 1_000;
+  const endMs = bootMs > beganMs ? bootMs : Infinity;
+  return ({ ctimeMs, mtimeMs, birthtimeMs }: Stats): boolean =>
+    (mayKeepTimes ? ctimeMs : mtimeMs) >= beganMs - TOLERANCE_MS && Math.max(mtimeMs, birthtimeMs) <= endMs;
+}
+
+async function moveOut(context: JobContext, dir: string, names: readonly string[]): Promise<void> {
+  const { options } = context;
+  const plan = await planRelocation(options, dir, `.unknown-files-${fileTime(options.clock.wallAt())}`, names);
+  const shown = [...names.slice(0, NAMES_SHOWN), ...(names.length > NAMES_SHOWN ? ['and others'] : [])].join(', ');
+  if (plan.how === 'delete')
+    throw new JobFailure(POSTGRES_ERRORS.unknownFilesTooLarge({ dir, names: shown, stateDir: options.stateDir }));
+  await beginRelocation(context, plan, []);
+  await finishRelocation(plan);
+  options.note?.(withHint(POSTGRES_ERRORS.unknownFilesKept({ dir, names: shown, to: plan.to })), 'WARNING');
+}
