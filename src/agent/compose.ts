@@ -63,6 +63,7 @@ import { loadIoctl } from './watchdog/native-ioctl.ts';
 import { systemRandom } from './system-random.ts';
 import type { HandOver } from './renew-first.ts';
 import { recordSwitchovers } from './switchover-recorder.ts';
+import { refuseRenamedStandby } from './takeover-check.ts';
 import { awaitPatroniStopped } from './migration-check.ts';
 import type { ConfigMove } from '../system/upgrade-file.ts';
 import { memberPauseProblem } from '../core/settings/pause-tolerance.ts';
@@ -143,7 +144,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
     runtime,
     async start(isOver) {
       watchServer(crashes, new MemoryLimiter({ ...around, place: () => localPlace(postgres) }), runtimeApi, isOver);
-      const { found, isAwaited } = await checkBeforeStart(initial, ports, isOver);
+      const { found, isAwaited } = await checkBeforeStart(initial, ports, postgres, isOver);
       await gate.begin(found, isAwaited);
       if (isOver()) return;
       await listen(api, live.now);
@@ -273,6 +274,7 @@ function portsOf({ live, store, clock, place: { dataDir, stateDir }, log }: Init
 async function checkBeforeStart(
   initial: InitialState,
   ports: ReturnType<typeof portsOf>,
+  postgres: PostgresOptions,
   isOver: () => boolean,
 ): Promise<{ readonly found: LocalPostgres; readonly isAwaited: boolean }> {
   const { live, store, clock, log } = initial;
@@ -284,14 +286,15 @@ async function checkBeforeStart(
   refuseLogin(found);
   // An agent with an active failsafe grant was a member seconds ago, and a leader without etcd is waiting for its response.
   const isAwaited = await hasGranted(ports.grantFile, clock);
-  if (!isAwaited) await checkEtcd(initial, ports.peers.access, isOver);
+  if (!isAwaited) await checkEtcd(initial, ports.peers.access, postgres, isOver);
   return { found, isAwaited };
 }
 
-/** Checks that the member name is free, and loads the current dynamic configuration. */
+/** Checks that the member name is free and that a takeover is safe, and loads the current dynamic configuration. */
 async function checkEtcd(
-  { live, store, log, place }: InitialState,
+  { live, store, log, place, initialConfig }: InitialState,
   access: ApiClientOptions,
+  postgres: PostgresOptions,
   isOver: () => boolean,
 ): Promise<void> {
   const { storePrefix, name } = live.now;
@@ -299,6 +302,7 @@ async function checkEtcd(
   await awaitPatroniStopped(store, live.now, log.of('dcs'), { ...place.takeover, isOver });
   const shared = await storedConfig(store, live.now, firstLookMs);
   if (shared !== undefined) live.take({ shared });
+  await refuseRenamedStandby(postgres, place.takeover, decodeDynamicConfig(shared ?? initialConfig).config);
 }
 
 /** The steps that can fail come first. */

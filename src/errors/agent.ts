@@ -38,6 +38,12 @@ export const AGENT_ERRORS = {
     message: 'role "{user}" is not a superuser',
     hint: 'name a superuser in --dsn or PGUSER',
   }),
+  syncNamesReplaced: defineError({
+    code: 'KN1009',
+    message:
+      'the configuration has synchronous_mode instead of synchronous_standby_names = {setting}, because each standby will connect under its member name',
+    hint: 'commits then wait for no standby while none has an agent and streams; to make them wait, set synchronous_mode_strict after the takeover',
+  }),
   serverNotLocal: defineError({
     code: 'KN1008',
     message: 'no running PostgreSQL is visible in {dataDir}',

@@ -97,6 +97,18 @@ export const REPLICATION_ERRORS = {
     message: 'not taking over the running PostgreSQL: it is a standby, and the cluster does not exist in etcd',
     hint: 'start the agent of its primary first; PostgreSQL was left running',
   }),
+  takeoverRenamesStandby: defineError({
+    code: 'KN8107',
+    message:
+      'not taking over this standby: it would connect as "{newName}" instead of "{oldName}", and commits wait for the old name (synchronous_standby_names on the primary is {setting})',
+    hint: 'run "kornakctl edit-config --set synchronous_mode=true", or add "{newName}" to that setting; then start this agent again; PostgreSQL was left as it was',
+  }),
+  takeoverRenamesRemoteStandby: defineError({
+    code: 'KN8108',
+    message:
+      'not taking over this standby: it would connect as "{newName}" instead of "{oldName}", and commits in the remote cluster wait for the old name (synchronous_standby_names there is {setting})',
+    hint: 'add "{newName}" to that setting, in double quotes, or remove the old name; then start this agent again; PostgreSQL was left as it was',
+  }),
 
   // Crashes, failed starts and storage
   primaryCrashed: defineError({

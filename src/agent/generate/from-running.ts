@@ -10,11 +10,13 @@ import { AGENT_ERRORS } from '../../errors/agent.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { deadlineIn } from '../../system/deadline.ts';
+import { withHint } from '../../postgres/access/base/problems.ts';
 import { pidFrom } from '../../postgres/access/processes/find-postmaster.ts';
 import { executable } from '../../system/process-table.ts';
 import { type SqlPlace, withConnection } from '../../postgres/access/sql/sql-connection.ts';
 import { placeFromDsn } from './place-from-dsn.ts';
 import { UNKNOWN } from './sample.ts';
+import { synchronousSettings } from './synchronous-settings.ts';
 
 const ANSWER_MS = 10_000;
 /** Session settings hide the values from the files, so those are read from pg_file_settings. */
@@ -23,6 +25,10 @@ const QUERY = `SELECT s.name, CASE WHEN s.source IN ('client', 'session') THEN f
   FROM pg_settings s LEFT JOIN pg_file_settings f ON f.name = s.name AND f.applied AND s.source IN ('client', 'session')
   WHERE s.context <> 'internal' AND s.setting <> '(disabled)' ORDER BY s.name`;
 const SLOTS_QUERY = 'SELECT slot_name AS name FROM pg_replication_slots WHERE NOT temporary ORDER BY 1';
+/** pg_receivewal replays nothing, and a logical consumer connects to a database. */
+const RECEIVERS_QUERY = `SELECT r.application_name AS name FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid)
+  WHERE r.state = 'streaming' AND (r.replay_lsn IS NULL OR a.datid IS NOT NULL)`;
+const SYNC_NAMES = 'synchronous_standby_names';
 /** Parameters that map to other configuration keys, or that the agent sets itself. */
 const ELSEWHERE =
   /^(data_directory|config_file|cluster_name|listen_addresses|port|recovery_target.*|primary_conninfo|primary_slot_name)$/;
@@ -31,10 +37,14 @@ const LOCAL = /_command$|^(hba|ident|hosts|external_pid)_file$/;
 
 export async function fromRunning(address: string, dsn: string | undefined, clock: Clock): Promise<SettingMap> {
   const place = await withPassword(placeFromDsn(dsn ?? '', process.env));
-  const { rows, slots } = await readServer(place, clock);
+  const { rows, slots, receivers } = await readServer(place, clock);
   const valueOf = (wanted: string): string => rows.find(({ name }) => name === wanted)?.value ?? '';
   const [dataDir, configDir] = [valueOf('data_directory'), dirname(valueOf('config_file'))];
+  const synchronous = synchronousSettings(valueOf(SYNC_NAMES), receivers);
+  if (synchronous !== undefined)
+    process.stderr.write(`warning: ${withHint(AGENT_ERRORS.syncNamesReplaced({ setting: valueOf(SYNC_NAMES) }))}\n`);
   const taken = rows.filter(({ name, value, isGiven }) => {
+    if (name === SYNC_NAMES && synchronous !== undefined) return false;
     const rule = controlledParameter(name);
     return rule === undefined
       ? (isGiven || /^(hba|ident)_file$/.test(name)) && !ELSEWHERE.test(name)
@@ -48,7 +58,11 @@ export async function fromRunning(address: string, dsn: string | undefined, cloc
   return {
     ...(valueOf('cluster_name') !== '' && { scope: valueOf('cluster_name').replaceAll('/', '-') }),
     bootstrap: {
-      dcs: { postgresql: { parameters: parameters(false) }, ...(slots.length > 0 && { ignore_slots: slots }) },
+      dcs: {
+        ...synchronous,
+        postgresql: { parameters: parameters(false) },
+        ...(slots.length > 0 && { ignore_slots: slots }),
+      },
     },
     postgresql: {
       listen: `${valueOf('listen_addresses')}:${valueOf('port')}`,
@@ -79,7 +93,8 @@ function readServer(place: SqlPlace, clock: Clock) {
       isGiven: given === true,
     }));
     const slots = (await sql.query(SLOTS_QUERY, deadline)).map(({ name }) => ({ name: String(name) }));
-    return { rows, slots: slots.filter(({ name }) => !isTableSyncSlot(name)) };
+    const receivers = (await sql.query(RECEIVERS_QUERY, deadline)).map(({ name }) => String(name));
+    return { rows, receivers, slots: slots.filter(({ name }) => !isTableSyncSlot(name)) };
   });
 }
 
