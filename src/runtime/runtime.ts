@@ -24,6 +24,7 @@ import { observe } from './observe.ts';
 import { type ReviewConfig, ErrorReporter } from './cluster/error-reporter.ts';
 import { type Parts, type RuntimePorts, wire } from './wiring.ts';
 import { decisionLines, type LastLogged } from './decision-log.ts';
+import { LIMITS } from '../core/decide/limits.ts';
 import { loginTargets, unreachedLeader } from '../core/decide/replica/login-targets.ts';
 import { collationContext } from '../core/decide/server/collation-context.ts';
 
@@ -252,6 +253,7 @@ class Agent implements Runtime {
     const { cluster, wallMs, nowMs } = observation;
     if (cluster.kind === 'seen')
       this.lastCluster = { view: cluster.value, atMs: Math.max(cluster.atMs, answeredMs ?? 0) };
+    const { settingsTest } = decision.memory;
     const snapshot: Snapshot = {
       observation,
       rule: decision.rule,
@@ -269,6 +271,7 @@ class Agent implements Runtime {
       unreadySlots: decision.memory.slots.readiness?.unready,
       mayBeReplaced: decision.plan.mayBeReplaced === true,
       isReinitializing: decision.memory.reclone?.cause === 'reinitialize',
+      testsSettingsUntilMs: settingsTest && (settingsTest.endedMs ?? Infinity) + LIMITS.settingsLoadMs,
       member: decision.memory.published?.data,
       storeSeenAtS: answeredMs === undefined ? 0 : Math.floor((wallMs - (nowMs - answeredMs)) / 1_000),
     };

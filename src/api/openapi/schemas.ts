@@ -52,7 +52,7 @@ export const statusSchema = z
     watchdog_failed: boolean('A watchdog is required but cannot be used.'),
     logger_queue_size: integer('Queued log lines, if there are more than two.'),
     logger_records_lost: integer('Dropped log lines, if there are any.'),
-    kornak: map('`healing`, `job`, `work` and `settings`, if there is something to report.'),
+    kornak: map('`healing`, `job`, `work`, `settings` and `testing_settings`, if there is something to report.'),
   })
   .partial()
   .required({ state: true, role: true, dcs_last_seen: true, patroni: true });

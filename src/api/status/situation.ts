@@ -43,6 +43,8 @@ export interface Situation {
   readonly healing: Healing | undefined;
   /** Copied logical slots that are not known to be ready for a failover. Undefined if this member has no copies. */
   readonly unreadySlots: readonly string[] | undefined;
+  /** Changed settings are being tested or loaded, so it is not known yet whether they need a restart. */
+  readonly isTestingSettings: boolean;
   /** The data that this member publishes in etcd. */
   readonly member: MemberData | undefined;
 }
@@ -68,6 +70,7 @@ export function situationOf(snapshot: Snapshot, nowMs: number): Situation {
     sql,
     leads,
     state: stateOf(snapshot),
+    isTestingSettings: nowMs < (snapshot.testsSettingsUntilMs ?? -Infinity),
     role: roleOf(observation, lastView, leads && isStandbyCluster),
     replicationState: replicationStateOf(sql),
     readLagMs: readLagMs(snapshot.readLag, Math.max(observation.nowMs, nowMs - USUAL_AGE_MS)),

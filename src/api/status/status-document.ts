@@ -67,14 +67,21 @@ function senderFields(sender: Sender): Readonly<Record<string, unknown>> {
 }
 
 /** Kornak's own fields. They are omitted if there is nothing to report. */
-function healingFields({ healing, observation }: Situation): unknown {
+function healingFields({ healing, observation, isTestingSettings }: Situation): unknown {
   const { progress } = observation.job ?? {};
   const job = progress === undefined ? undefined : { progress: progress.text, percent: progress.percent };
   const settings = settingsTrouble(observation.self.settings);
   const work = workFields(observation);
-  if ([healing, job, work, settings].every((each) => each === undefined)) return undefined;
+  const testing = isTestingSettings || undefined;
+  if ([healing, job, work, settings, testing].every((each) => each === undefined)) return undefined;
   const { rung, tries, why } = healing ?? {};
-  return { healing: healing === undefined ? undefined : { rung, try: tries, why }, job, work, settings };
+  return {
+    healing: healing === undefined ? undefined : { rung, try: tries, why },
+    job,
+    work,
+    settings,
+    testing_settings: testing,
+  };
 }
 
 export function workFields({ postgres: { work }, nowMs }: Observation): Sent<'GET /kornak/explain'>['work'] {

@@ -20,6 +20,8 @@ export interface MemberStatus extends PeerStatus {
   readonly senders: readonly { readonly name: string; readonly state: string; readonly syncState: string }[];
   /** `{parameter: {old_value, new_value}}` if a restart is pending. Older versions of Patroni name no parameters. */
   readonly pendingRestart: JsonRecord | undefined;
+  /** It is not known yet whether a change of settings needs a restart. */
+  readonly isTestingSettings: boolean;
   readonly isPaused: boolean;
   /** The member sees no leader lock. */
   readonly isUnlocked: boolean;
@@ -53,6 +55,7 @@ export function memberStatusFrom(document: JsonRecord): MemberStatus | undefined
       syncState: textField(sender, 'sync_state') ?? '',
     })),
     pendingRestart: document['pending_restart'] === true ? recordField(document, 'pending_restart_reason') : undefined,
+    isTestingSettings: kornak['testing_settings'] === true,
     isPaused: document['pause'] === true,
     isUnlocked: document['cluster_unlocked'] === true,
     isFailsafe: document['failsafe_mode_is_active'] === true,

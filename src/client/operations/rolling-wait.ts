@@ -98,7 +98,10 @@ function judge({ names, isDue }: HealthCheck, view: ClusterView, facts: ClusterF
   const states = memberStates(facts);
   const due = states.filter(isDue);
   const stopping = due.filter(({ isStuck }) => isStuck).map(({ name }) => name);
-  const unaware = view.members.find(({ data }) => (data.kornak?.settings?.revision ?? Infinity) < view.config.revision);
+  const unaware = facts.members.find(
+    ({ data, status }) =>
+      status?.isTestingSettings === true || (data.kornak?.settings?.revision ?? Infinity) < view.config.revision,
+  );
   return (
     obstacleTo({ caution: due.length > 0 ? 'attended' : 'online', expected: names, stopping }, facts) ??
     obstacle(unaware && `${unaware.name} has not validated the new configuration yet`) ?? { view, facts, states }

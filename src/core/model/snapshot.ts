@@ -43,6 +43,8 @@ export interface Snapshot {
   readonly isReinitializing?: boolean;
   /** The time of the last successful answer from etcd, in seconds since the epoch; 0 before the first. */
   readonly storeSeenAtS: number;
+  /** Until this time on the boot clock, a change of settings may still make a restart pending. Infinite during its test. */
+  readonly testsSettingsUntilMs?: number | undefined;
   /** This member's published data; undefined before the first publication. */
   readonly member?: MemberData | undefined;
 }

@@ -210,6 +210,11 @@ export const OPERATIONS_ERRORS = {
     message: 'did not restart {skipped}: PostgreSQL on {name} is not known to be running after its restart',
     hint: 'the same cause could stop them too; run "kornakctl list" and read the log of {name}, and once it is running, run "kornakctl restart {cluster} {names}"',
   }),
+  restartUndecided: defineError({
+    code: 'KN2293',
+    message: '{name} has not finished testing the changed settings, so it is unknown whether it needs a restart',
+    hint: 'read the log of {name}; when "kornakctl list" shows a pending restart, run the command again',
+  }),
   noDivergence: defineError({
     code: 'KN2234',
     message: 'no divergence was reported',

@@ -57,6 +57,75 @@ test('--pending selects only members with a pending restart', async () => {
   expect(open.calls).toMatchObject([{ url: 'http://127.0.0.1:38009/restart', body: { restart_pending: true } }]);
 });
 
+describe('--pending right after a change', () => {
+  const PENDING = { ...FORCED, pending: true };
+  const [OLD, NEW] = [1, 1_000];
+  const own = (revision: number) => `,"kornak":{"protocol":1,"can":[],"settings":{"revision":${revision}}}`;
+  const clusterWith = (leader: string) => ({
+    ...BATMAN,
+    'members/postgresql0': member(35430, 'primary', leader),
+    'members/postgresql1': member(35431, 'replica', `${STREAMS},"pending_restart":true${own(NEW)}`),
+  });
+  /** `leaderAt` gives the end of the leader's key, and its status document, by the seconds since the start. */
+  function changing(leaderAt: (seconds: number) => { key: string; status?: object }): FakeSession {
+    const now = () => leaderAt((open.terminal.nowMs - startMs) / 1_000);
+    const open = session({
+      isStrict: true,
+      clusters: {
+        get batman() {
+          return clusterWith(now().key);
+        },
+      },
+      api: ({ method, url }) =>
+        method === 'GET'
+          ? answered(200, JSON.stringify({ state: 'running', ...(url.includes(':38008') && now().status) }))
+          : DONE,
+    });
+    const startMs = open.terminal.nowMs;
+    return open;
+  }
+  const BOTH = ['Success: restart on member postgresql0', 'Success: restart on member postgresql1'];
+
+  test('waits for a member that tests /config, and whose restart shows a moment later', async () => {
+    const open = changing((s) => ({ key: own(s < 20 ? OLD : NEW) + (s < 21 ? '' : ',"pending_restart":true') }));
+    expect(await restart(PENDING, open)).toBe(0);
+    expect(said(open)).toEqual(BOTH);
+  });
+
+  test('waits for a member that tests its own file', async () => {
+    const open = changing((s) => ({
+      key: own(NEW),
+      status: s < 5 ? { kornak: { testing_settings: true } } : { pending_restart: true },
+    }));
+    expect(await restart(PENDING, open)).toBe(0);
+    expect(said(open)).toEqual(BOTH);
+  });
+
+  test('leaves a member alone whose test shows that it needs no restart', async () => {
+    const open = changing((s) => ({ key: own(s < 5 ? OLD : NEW) }));
+    expect(await restart(PENDING, open)).toBe(0);
+    expect(said(open)).toEqual(BOTH.slice(1));
+  });
+
+  test('reports a member whose test does not end, and restarts the others', async () => {
+    const open = changing(() => ({ key: own(OLD) }));
+    expect(await restart(PENDING, open)).toBe(1);
+    expect(said(open)).toEqual([expect.stringMatching(/^Failed: restart for member postgresql0, /), BOTH[1]]);
+    expect(open.terminal.talkLines.join()).toContain('KN2293');
+  });
+
+  test.each<[string, Partial<RestartOptions>, number]>([
+    ['if no member is testing', {}, NEW],
+    ['for a member that was not chosen', { role: 'replica' }, OLD],
+    ['with a schedule', { scheduled: '2030-02-01T00:00+00:00' }, OLD],
+  ])('does not wait %s', async (_, options, revision) => {
+    const open = changing(() => ({ key: own(revision) }));
+    const before = open.terminal.nowMs;
+    expect(await restart({ ...PENDING, ...options }, open)).toBe(0);
+    expect(open.terminal.nowMs).toBe(before);
+  });
+});
+
 test('--any restarts one member', async () => {
   const open = session();
   await restart({ ...FORCED, any: true }, open);

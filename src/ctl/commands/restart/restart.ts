@@ -1,4 +1,5 @@
 // restart: the questions that patronictl asks, then one request to each member.
+import { awaitSettingsTests } from '../../../client/operations/await-settings.ts';
 import { awaitSpare } from '../../../client/operations/await-spare.ts';
 import { prepareStop } from '../../../client/operations/preparation.ts';
 import {
@@ -7,6 +8,7 @@ import {
   restartMember,
   type RestartOutcome,
   type RestartPlan,
+  type RestartRequest,
 } from '../../../client/operations/restart.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { failureDetail } from '../../../client/call-member.ts';
@@ -18,21 +20,22 @@ import { durationForApi, scheduledTime } from '../../time-options.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
-import { formatProblem } from '../../../errors/problem.ts';
+import { formatProblem, type Problem } from '../../../errors/problem.ts';
 import { codeLines } from '../../output/code-lines.ts';
 import { printFailure } from '../../output/print-failure.ts';
 import type { RestartOptions } from './command.ts';
 
 export async function restart(options: RestartOptions, session: Session): Promise<number> {
-  const { view, chosen } = await chosenMembers(options, session);
+  const selection = await chosenMembers(options, session);
   const question = (example: string): string => `When should the restart take place (e.g. ${example}) `;
   const { scheduled, pending: isPending = false, force = false, dryRun = false } = options;
   const schedule = await scheduledTime(
-    { scheduled, isForced: force || dryRun, action: 'restart', question, view },
+    { scheduled, isForced: force || dryRun, action: 'restart', question, view: selection.view },
     session,
   );
   const timeout = options.timeout && durationForApi(options.timeout);
-  const planned = planRestart(chosen, { schedule, isPending, timeout, replacesSchedule: force }, options.any === true);
+  const request = { schedule, isPending, timeout, replacesSchedule: force };
+  const { view, planned, hasUndecided } = await planAfterTests(selection, request, options, session);
   const plan = {
     action: planText(planned, options),
     question: questionText(planned),
@@ -40,7 +43,31 @@ export async function restart(options: RestartOptions, session: Session): Promis
   };
   if (!(await confirmPlan(plan, options, session.terminal))) return 0;
   const version = options.pgVersion ?? (force ? '' : await askVersion(session));
-  return restartAll({ ...planned, belowVersion: version === '' ? undefined : version }, view, options, session);
+  const code = await restartAll(
+    { ...planned, belowVersion: version === '' ? undefined : version },
+    view,
+    options,
+    session,
+  );
+  return hasUndecided ? refusedExit(session) : code;
+}
+
+/** A member shows a pending restart only when it has tested the change. Prints the members for which that is still unknown. */
+async function planAfterTests(
+  selection: { readonly view: ClusterView; readonly chosen: readonly Member[] },
+  request: RestartRequest,
+  { cluster, any: isAny = false }: RestartOptions,
+  session: Session,
+): Promise<{ readonly view: ClusterView; readonly planned: RestartPlan; readonly hasUndecided: boolean }> {
+  const { view, members, untested } =
+    request.isPending === true && request.schedule === undefined
+      ? await awaitSettingsTests(cluster, selection, session, session.terminal)
+      : { view: selection.view, members: selection.chosen, untested: [] };
+  const planned = planRestart(members, request, isAny);
+  const isSatisfied = isAny && planned.members.length > 0;
+  const undecided = isSatisfied ? [] : untested.filter(({ data }) => data.pendingRestart !== true);
+  for (const { name } of undecided) printRefusal(name, CTL_ERRORS.restartUndecided({ name }), session);
+  return { view, planned, hasUndecided: undecided.length > 0 };
 }
 
 async function restartAll(
@@ -119,16 +146,19 @@ function questionText({ members, schedule, isPending }: RestartPlan): string {
 
 /** Prints why not, like a member's refusal, so that the other members are still restarted. */
 async function hasSpare(member: Member, view: ClusterView, session: Session): Promise<boolean> {
-  const { terminal } = session;
   try {
-    await awaitSpare([member], view, session, terminal);
+    await awaitSpare([member], view, session, session.terminal);
     return true;
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    terminal.out(`Failed: restart for member ${member.name}, ${error.problem.message}`);
-    for (const line of codeLines(error.problem)) terminal.talk(line);
+    printRefusal(member.name, error.problem, session);
     return false;
   }
+}
+
+function printRefusal(name: string, problem: Problem, { terminal }: Session): void {
+  terminal.out(`Failed: restart for member ${name}, ${problem.message}`);
+  for (const line of codeLines(problem)) terminal.talk(line);
 }
 
 /** Returns undefined if no request was sent. */
