@@ -1,4 +1,4 @@
-// The kinds of errors that the history counts. PostgreSQL's messages can contain values, so only the kind is stored.
+// The kinds of errors that the history counts. PostgreSQL's messages can contain values, so most are stored only as their kind.
 interface ErrorKind {
   /** The pattern that matches PostgreSQL's message in English, after `withoutQuoted`. */
   readonly pattern?: RegExp;
@@ -74,7 +74,7 @@ const ERROR_KINDS = {
   read_only: {
     pattern: /in a read-only transaction|during recovery$/,
     reason: 'a write reached a read-only server or transaction',
-    hint: 'Check that the application connects to the primary, and the setting default_transaction_read_only.',
+    hint: String.raw`Check that the application connects to the primary. If it does, default_transaction_read_only is probably on. In "kornakctl psql", \drds shows it for databases and users: remove it with ALTER DATABASE or ALTER ROLE ... RESET, and run "kornakctl pgbouncer reconnect". "kornakctl show-config" shows it for the cluster.`,
   },
   range: {
     pattern: /^nextval: reached|^(smallint|integer|bigint) out of range|out of range for type/,

@@ -1,5 +1,6 @@
 // Ranks the queries of a period across the members, and compares them with the period before.
 import type { MemberLoad } from '../api.ts';
+import { errorKindNamed } from '../error-kinds.ts';
 import type { Change, PeriodQuery } from '../model.ts';
 import { grouped, largestFirst, rounded, sum, top, total } from '../series.ts';
 import { keyParts, QuerySum, type QueryUsage, timeOf, type Work } from '../usage.ts';
@@ -42,6 +43,8 @@ const FLOOD = { callsPerS: 50, share: 0.25 };
 /** The applications have arrived on a new primary within this many steps. */
 const FIRST_STEPS = 2;
 const UNCOUNTED = { ms: 10_000, factor: 3, callMs: 2 };
+/** The sampled time that chance explains, and the time that a call which fails at once may take. */
+const FAILING = { callsMin: 5, chanceMs: 5_000, callMs: 2 };
 
 export function rankedQueries(loads: readonly NamedLoad[], observed: Observed): readonly RankedQuery[] {
   const byKey = (period: 'usage' | 'before') =>
@@ -57,6 +60,10 @@ export function rankedQueries(loads: readonly NamedLoad[], observed: Observed): 
       Math.max(0, sum(loads.map((it) => it.usage.statement_ms)) - sum(kept.map(({ ms }) => ms))),
     calls: sum(kept.map(({ calls }) => calls)),
   };
+  const failed = failedCalls(loads);
+  const addsMuch = ({ addedMs, addedCalls }: Comparison): boolean =>
+    addedMs >= Math.max(CHANGE.share * all.ms, CHANGE.sessions * observed.ms) ||
+    addedCalls >= Math.max(FLOOD.share * all.calls, (FLOOD.callsPerS * observed.ms) / 1_000);
   const ranked = [...current].map(([key, parts]): RankedQuery => {
     const [busiest] = top(
       parts.filter(({ was }) => was !== undefined),
@@ -67,9 +74,7 @@ export function rankedQueries(loads: readonly NamedLoad[], observed: Observed): 
     const partsBefore = earlier.get(key);
     const before = partsBefore && merged(partsBefore);
     const comparison = compared(now, before, observed);
-    const isLarge =
-      comparison.addedMs >= Math.max(CHANGE.share * all.ms, CHANGE.sessions * observed.ms) ||
-      comparison.addedCalls >= Math.max(FLOOD.share * all.calls, (FLOOD.callsPerS * observed.ms) / 1_000);
+    const isLarge = addsMuch(comparison) && !onlyFails(now, comparison, failed);
     const isCompared = observed.beforeMs > 0;
     const origin = originOf(now, before, parts);
     const row = {
@@ -91,6 +96,19 @@ export function rankedQueries(loads: readonly NamedLoad[], observed: Observed): 
     return { row, usage: now, origin, isLarge, ...comparison };
   });
   return top(ranked, ({ row }) => row.total_ms);
+}
+
+/** Without the errors that slowness causes, and without refused logins. */
+function failedCalls(loads: readonly NamedLoad[]): number {
+  const errors = loads.flatMap(({ usage }) => Object.entries(usage.details?.errors ?? {}));
+  return sum(errors.map(([kind, count]) => (kind === 'login' || errorKindNamed(kind).isEffect ? 0 : count)));
+}
+
+/** pg_stat_statements counts no failed call. A sample that meets one would make a statement that fails at once look endless. */
+function onlyFails(query: QueryUsage, { isUncounted }: Comparison, failed: number): boolean {
+  if (failed < FAILING.callsMin || (query.calls > 0 && !isUncounted)) return false;
+  const cpuMs = query.waits?.['CPU'] ?? 0;
+  return cpuMs < FAILING.chanceMs + FAILING.callMs * failed && total(query.waits) - cpuMs < FAILING.chanceMs;
 }
 
 function originOf(

@@ -90,23 +90,31 @@ function slownessOf(evidence: Evidence): string | undefined {
 
 function otherTroubles(evidence: Evidence): readonly (string | undefined)[] {
   const { now, before = now } = evidence;
-  const [errors, errorsBefore] = detailOf(evidence, 'errors');
   const clients = (ms = 0): string => roughText(ms / now.ms);
   const [lag, rollbacks] = [addedLag(evidence), addedRollbacks(evidence)];
   const [idleMs, idleMsBefore] = detailOf(evidence, 'idle');
-  const hasErrors = addedErrors(evidence).length > 0;
+  const errors = errorsText(evidence);
   return [
     addedQueueMs(evidence) > 0
       ? `${clients(now.counts.pool_ms)} clients waited in PgBouncer on average${upFrom(before.counts.pool_ms ?? 0, clients)}`
       : undefined,
     addedIdleMs(evidence) > 0
-      ? `${clients(idleMs)} sessions were idle in a transaction on average${upFrom(idleMsBefore, clients)}`
+      ? `${clients(idleMs)} sessions were idle in a transaction on average${(idleMsBefore ?? 0) < idleMs ? upFrom(idleMsBefore, clients) : ''}`
       : undefined,
-    hasErrors ? `${roughText(errors)} ${errors === 1 ? 'error' : 'errors'}${upFrom(errorsBefore)}` : undefined,
-    hasErrors ? undefined : rollbacks,
+    errors ?? rollbacks,
     isNewlyFull(evidence) ? 'nearly all connections were in use' : undefined,
     lag && `${lag.name} was ${durationText(1_000 * lag.seconds)} behind on average`,
   ];
+}
+
+/** One kind can grow while the total falls, as when an outage stops the work that had routine errors. */
+function errorsText(evidence: Evidence): string | undefined {
+  const [first] = addedErrors(evidence);
+  if (first === undefined) return undefined;
+  const [all, allBefore] = detailOf(evidence, 'errors');
+  const counted = (count: number): string => `${roughText(count)} ${count === 1 ? 'error' : 'errors'}`;
+  if (all > (allBefore ?? 0)) return `${counted(all)}${upFrom(allBefore)}`;
+  return `${counted(first.count)} of one kind${first.count > (first.before ?? 0) ? upFrom(first.before) : ''}`;
 }
 
 function loadText({ now, before = now }: Evidence): string {

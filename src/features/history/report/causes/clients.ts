@@ -61,7 +61,8 @@ function hasQueue(evidence: Evidence): boolean {
 function poolCause(evidence: Evidence): Cause | undefined {
   if (!hasQueue(evidence)) return undefined;
   const { counts, ms, hasDetails } = evidence.now;
-  const waited = `Clients waited for a connection in PgBouncer, ${durationText(counts.pool_ms ?? 0)} in all`;
+  const waited = 'Clients waited for a connection in PgBouncer';
+  const extent = `Their waits add up to ${durationText(counts.pool_ms ?? 0)}.`;
   const common = { kind: 'pool', query: null, charts: ['poolQueue', 'connections'] } as const;
   const effect = (summary: string, hint: string): Cause => ({
     finding: { ...common, summary, hint },
@@ -71,21 +72,21 @@ function poolCause(evidence: Evidence): Cause | undefined {
   const [holder, idler] = [leaderOf(evidence, 'active', 'idle'), leaderOf(evidence, 'idle')];
   if (holder === undefined || holder.value < ms / 2)
     return effect(
-      `${waited}.`,
+      `${waited}. ${extent}`,
       sentences(
         hasDetails && 'No one application held most connections.',
         'Check the size of the pool, and whether PgBouncer could open connections.',
       ),
     );
-  const held = `${waited}, while ${holder.name} held ${roughText(holder.value / ms)} connections`;
+  const held = `${waited} while ${holder.name} held ${roughText(holder.value / ms)} connections`;
   if (idler?.name !== holder.name || idler.value < holder.value / 2)
     return effect(
-      `${held}.`,
+      `${held}. ${extent}`,
       'Their statements kept the pool busy. Make those faster or fewer, or enlarge the pool if the server has idle cores.',
     );
   const finding: LoadFinding = {
     ...common,
-    summary: `${held} in idle transactions.`,
+    summary: `${held} in idle transactions. ${extent}`,
     query: lastStatement(evidence, holder.name),
     hint: `It does other work inside its transactions, or does not end them. Commit first, or give it a user and so a pool of its own. ${END_LEAK}`,
   };
@@ -168,9 +169,7 @@ function errorCauses(evidence: Evidence, reported: readonly string[]): readonly 
     const [refusal] = kind === 'login' ? largestFirst(evidence.now.details.refusals).map(describeRefusal) : [];
     const finding: LoadFinding = {
       kind: 'errors',
-      summary: crash
-        ? `${capitalized(reason)}.`
-        : `${roughText(count)} requests failed because ${reason}${upFrom(before)}.`,
+      summary: crash ? `${capitalized(reason)}.` : failureText(kind, count, before, evidence),
       query: null,
       hint: refusal
         ? sentences(refusal.cause, refusal.hint)
@@ -179,6 +178,18 @@ function errorCauses(evidence: Evidence, reported: readonly string[]): readonly 
     };
     return { finding, stage: errorStage(kind, count, evidence), ms: 0 };
   });
+}
+
+/** Quotes the most frequent message of that kind, as the alert does. */
+function failureText(kind: string, count: number, before: number | undefined, { now }: Evidence): string {
+  const key = largestFirst(now.details.messages).find((each) => detailParts(each)[0] === kind);
+  const [, message] = detailParts(key ?? '');
+  const failed = `${roughText(count)} requests failed`;
+  const summary = `${failed}${kind === 'other' ? '' : ` because ${errorKindNamed(kind).reason}`}${upFrom(before)}.`;
+  if (message === undefined)
+    return sentences(summary, kind === 'other' && 'Their error is not shown, because it may contain data.');
+  const isMost = (now.details.messages?.[key ?? ''] ?? 0) >= count / 2;
+  return `${summary} ${isMost ? 'The error was' : 'Some had this error'}: ${message}.`;
 }
 
 function errorStage(kind: string, count: number, { now, addedMs, throughput }: Evidence): Cause['stage'] {

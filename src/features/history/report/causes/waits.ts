@@ -76,7 +76,7 @@ function standbyFinding({ loads, now }: Evidence): LoadFinding {
   const waited = durationText(now.waits['SyncRep'] ?? 0);
   return {
     kind: 'standby',
-    summary: `Commits waited for ${name === undefined ? 'a synchronous standby' : `the standby ${name}`}, ${waited} in all.`,
+    summary: `Commits waited for ${name === undefined ? 'a synchronous standby' : `the standby ${name}`}. Their waits add up to ${waited}.`,
     query: null,
     hint:
       name === undefined
@@ -121,7 +121,7 @@ function contentionFinding(evidence: Evidence): LoadFinding {
   const holders = blocker && `The holders were short transactions of ${clientText(blocker)}`;
   return {
     kind: 'lock',
-    summary: `Transactions queued for ${subject}, and waited ${durationText(evidence.now.waits['Lock'] ?? 0)} in all.`,
+    summary: `Transactions queued for ${subject}. Their waits add up to ${durationText(evidence.now.waits['Lock'] ?? 0)}.`,
     query: waiter?.row.query ?? blocker?.waiting_query ?? null,
     hint: sentences(holders && `${holders}${blocker.state.startsWith('idle') ? ', mostly idle' : ''}.`, hint),
   };
