@@ -581,6 +581,8 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   support_ended: inspection({ platform: { distribution: 'debian 11', node_version: '20.19.0' } }),
   api_exposed: inspection({ api: { ...API, is_authenticated: false, is_restricted: false } }),
   api_unauthenticated: inspection({ api: { ...API, is_authenticated: false } }),
+  config_file_invalid: facts({ broken_files: [{ program: 'agent', file: '/etc/a.yml', problem: 'is empty' }] }),
+  errors_uncounted: inspection({ unreadable_language: 'PostgreSQL does not log in English' }),
   hba_invalid: hba({ error: 'invalid method' }),
   hba_trust: hba({ method: 'trust' }),
   hba_local_trust: hba({ method: 'trust', type: 'local' }),

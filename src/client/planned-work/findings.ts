@@ -33,6 +33,7 @@ export const STOPPED_WORK: Readonly<Record<string, Caution | 'none'>> = {
   disk_full: 'unattended',
   commits_blocked: 'unattended',
   competing_service: 'unattended',
+  config_file_invalid: 'unattended',
   // The cluster has less to spare than the drill assumes. A pending restart would take effect on one member only.
   member_down: 'drill',
   member_starting: 'drill',

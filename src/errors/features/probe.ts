@@ -31,6 +31,11 @@ export const PROBE_ERRORS = {
     message: 'PgBouncer does not let clients in: {detail}',
     hint: 'check that PgBouncer runs and is not paused, and read its log; "kornakctl probe --repair" repairs its lookup role',
   }),
+  poolerFull: defineError({
+    code: 'KN0584',
+    message: 'PgBouncer has reached max_client_conn, and refuses new clients',
+    hint: 'run "kornakctl routing status", which names its largest group of clients; restart an application that leaks connections, or raise the limit',
+  }),
   proxyFailed: defineError({
     code: 'KN0595',
     message: 'HAProxy does not connect clients to the right server: {detail}',

@@ -107,7 +107,7 @@ export class Collector {
 
   async #members(member: LocalMember): Promise<Readings> {
     const [facts, views] = await Promise.all([
-      collectMemberFacts(member),
+      collectMemberFacts(member, this.#context.clock),
       this.#virtualIp(),
       this.startup.refresh(this.#context.clock.bootMs(), () => startupFacts(this.#context, member)),
     ]);

@@ -311,6 +311,8 @@ export interface DatabaseSessions {
   readonly waitingForLock: number;
   readonly omittedCount: number;
   readonly rows: readonly DatabaseSession[];
+  /** The proxies that are at or near their limit on clients. */
+  readonly crowdedProxies: readonly { readonly level: Level; readonly text: string }[];
 }
 
 export interface TableAdvice {

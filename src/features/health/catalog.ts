@@ -8,6 +8,7 @@ import { CERTIFICATE_CONDITIONS, EXPIRED_CERTIFICATE_CONDITIONS } from './condit
 import { CHANNEL_CONDITIONS } from './conditions/channels.ts';
 import { CHECKSUM_CONDITIONS } from './conditions/checksums.ts';
 import { CLIENT_PROBE_CONDITIONS } from './conditions/client-probe.ts';
+import { CONFIG_FILE_CONDITIONS } from './conditions/config-files.ts';
 import { CONSISTENCY_CONDITIONS } from './conditions/consistency.ts';
 import { CRASH_CONDITIONS } from './conditions/crashes.ts';
 import { DISK_SPACE_CONDITIONS } from './conditions/disk-space.ts';
@@ -21,6 +22,7 @@ import { GROWTH_CONDITIONS } from './conditions/growth.ts';
 import { IMPORT_CONDITIONS } from './conditions/imports.ts';
 import { INTEGRITY_CONDITIONS } from './conditions/integrity.ts';
 import { NAME_CONDITIONS } from './conditions/isolation.ts';
+import { LOG_LANGUAGE_CONDITIONS } from './conditions/log-language.ts';
 import { LOST_MACHINE_CONDITIONS } from './conditions/lost-machines.ts';
 import { MEMBER_CONDITIONS } from './conditions/members.ts';
 import { OPERATION_CONDITIONS } from './conditions/operations.ts';
@@ -84,7 +86,9 @@ const DECLARED = {
   ...PACKAGE_CONDITIONS,
   ...WINDOW_CONDITIONS,
   ...FAILOVER_DIFFERENCE_CONDITIONS,
+  ...CONFIG_FILE_CONDITIONS,
   ...CONSISTENCY_CONDITIONS,
+  ...LOG_LANGUAGE_CONDITIONS,
   ...CERTIFICATE_CONDITIONS,
   ...SECURITY_CONDITIONS,
   ...CHANNEL_CONDITIONS,

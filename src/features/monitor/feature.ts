@@ -14,6 +14,7 @@ import { collectLogs } from './logs/collect-logs.ts';
 import { LogSources } from './logs/sources.ts';
 import { LOGS_QUERY, SESSIONS_QUERY, SIGNAL_BODY, SIGNAL_QUERY, STATS_QUERY } from './requests.ts';
 import { secretsIn, withoutSecretText, withoutSecretValues } from './secrets.ts';
+import { crowdedProxies } from './sessions/crowded-proxies.ts';
 import { listSessions, signalSession } from './sessions/local-sessions.ts';
 import { PoolClients } from './sessions/pool-clients.ts';
 import { collectStats, databasesOf, serverOf } from './stats/collect-stats.ts';
@@ -59,7 +60,7 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
     route({
       ...MONITOR_API.status,
       doc: "This member's disks, certificates, replication, slots and WAL archiver.",
-      handle: onMember(({ member }) => collectMemberFacts(member)),
+      handle: onMember(({ member, context }) => collectMemberFacts(member, context.clock)),
     }),
     route({
       ...MONITOR_API.stats,
@@ -76,7 +77,10 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
       ...MONITOR_API.sessions,
       doc: "This member's sessions, in the order of the blocking tree. Parameters: limit, pid, database, all.",
       query: SESSIONS_QUERY,
-      handle: onMember(({ member, pool }, query) => listSessions(member, query, pool)),
+      handle: onMember(async ({ context, member, pool }, query) => ({
+        ...(await listSessions(member, query, pool)),
+        crowded_proxies: crowdedProxies(context),
+      })),
     }),
     routesOf<Monitor | undefined>()({
       ...MONITOR_API.signal,

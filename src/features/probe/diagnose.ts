@@ -49,6 +49,7 @@ function evidentFailure({ kind, host }: Endpoint, { code = '', detail }: Attempt
   if (code === CODES.readOnly) return failure('postgresql', PROBE_ERRORS.readOnly());
   if (NO_ROUTE.has(code))
     return failure(host === VIRTUAL_IP ? 'virtual_ip' : 'network', PROBE_ERRORS.unreachable({ host, detail }));
+  if (kind === 'pool' && detail.includes('max_client_conn')) return failure('pgbouncer', PROBE_ERRORS.poolerFull());
   const isSqlState = /^\d[0-9A-Z]{4}$/.test(code);
   if (!isSqlState && (/CERT|SSL|TLS|SIGNATURE/.test(code) || /not support SSL|TLS files/.test(detail)))
     return failure('tls', PROBE_ERRORS.tlsFailed({ detail }));

@@ -101,6 +101,7 @@ function decodeProxy(value: JsonRecord): (ProxyIdentity & ProxyReport) | undefin
     upstream: textField(value, 'upstream'),
     clientLimit: countField(value, 'clientLimit'),
     clientsUsedPercent: countField(value, 'clientsUsedPercent'),
+    largestClientGroup: decodeGroup(value['largestClientGroup']),
     waiting: countField(value, 'waiting'),
     waitTimeoutSeconds: countField(value, 'waitTimeoutSeconds'),
     longestWaitSeconds: countField(value, 'longestWaitSeconds'),
@@ -118,6 +119,16 @@ function decodeAnswer(value: unknown): ProxyReport['hold'] {
   const id = textField(value, 'id');
   const state = (['draining', 'paused', 'failed'] as const).find((known) => known === value['state']);
   return id === undefined || state === undefined ? undefined : { id, state };
+}
+
+function decodeGroup(value: unknown): ProxyReport['largestClientGroup'] {
+  if (!isRecord(value)) return undefined;
+  const [user, database, application, address] = ['user', 'database', 'application', 'address'].map((field) =>
+    textField(value, field),
+  );
+  const count = countField(value, 'count');
+  if (count === undefined || user === undefined || database === undefined) return undefined;
+  return { count, user, database, application, address };
 }
 
 function decodeProblem(value: unknown): Problem | undefined {

@@ -5,6 +5,16 @@ import { PROBLEM, type Shape } from '../../client/endpoint.ts';
 const PROXY_KIND = z.enum(['haproxy', 'pgbouncer']);
 export type ProxyKind = Shape<typeof PROXY_KIND>;
 
+/** The clients of one user and database. A name or an address is given if they all share it. */
+const CLIENT_GROUP = z.object({
+  count: z.number(),
+  user: z.string(),
+  database: z.string(),
+  application: z.string().optional(),
+  address: z.string().optional(),
+});
+export type ClientGroup = Shape<typeof CLIENT_GROUP>;
+
 /** What a router reports about one proxy. */
 const PROXY_REPORT = z.object({
   /** The member that receives writes. Absent if there is none, or if PgBouncer connects through HAProxy. */
@@ -39,6 +49,8 @@ const PROXY_REPORT = z.object({
   clientLimit: z.number().optional(),
   /** How much of it is used, rounded down to a multiple of 5. */
   clientsUsedPercent: z.number().optional(),
+  /** PgBouncer: present from 70% of the limit. Kornak 0.10 lacks it. */
+  largestClientGroup: CLIENT_GROUP.optional(),
   /** Why the proxy cannot be reached or updated. */
   problem: PROBLEM.optional(),
 });

@@ -5,7 +5,7 @@ import { useFetched } from '../api.ts';
 import { Card, Empty, Facts, Search, Segments, Table, WhenLoaded } from '../components/layout.tsx';
 import { useMemberChoice } from '../components/member-choice.tsx';
 import { QueryText } from '../components/query-text.tsx';
-import { Status } from '../components/status.tsx';
+import { Notice, Status } from '../components/status.tsx';
 import { capitalized, count } from '../format.ts';
 import type { PageProps } from '../live.ts';
 import type { DatabaseSession, DatabaseSessions } from '../protocol.ts';
@@ -42,6 +42,16 @@ export function SessionsPage({ live, overview, session }: PageProps) {
   );
   return (
     <>
+      {data.failure === undefined &&
+        data.value?.crowdedProxies.map(({ level, text }) => (
+          <Notice
+            key={text}
+            level={level}
+            title={level === 'critical' ? 'A proxy is full.' : 'A proxy is nearly full.'}
+          >
+            {text}. The idle clients of PgBouncer have no session below.
+          </Notice>
+        ))}
       {data.value && data.failure === undefined && (
         <Facts
           items={[

@@ -14,6 +14,7 @@ import { MONITOR_API } from '../../monitor/api.ts';
 import { type DoctorReport, subjectOf } from '../../monitor/doctor/report.ts';
 import { requestStatus } from '../../probe/request.ts';
 import { ROUTING_API } from '../../routing/api.ts';
+import { crowdedPercent, crowdingOf } from '../../routing/crowding.ts';
 import type { ProxyStatus } from '../../routing/status.ts';
 import type { Backups, Issue, Proxy, Reports, TimelineEntry } from '../protocol.ts';
 import { sharedAddresses } from '../shared-addresses.ts';
@@ -71,7 +72,11 @@ export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } 
   async proxies(source, member) {
     const { proxies } = await callFeature(source, member, ROUTING_API.status);
     const hosts = [...new Set(proxies.map(({ router }) => router))].toSorted();
-    const onHost = (host: string) => ({ host, proxies: proxies.filter(({ router }) => router === host).map(proxyOf) });
+    const percentMin = crowdedPercent((await source.read()).view);
+    const onHost = (host: string) => ({
+      host,
+      proxies: proxies.filter(({ router }) => router === host).map((proxy) => proxyOf(proxy, percentMin)),
+    });
     return hosts.length === 0 ? undefined : hosts.map(onHost);
   },
   addresses: sharedAddresses,
@@ -145,11 +150,15 @@ export function findingsOf({ findings, notes = [], skipped }: DoctorReport): rea
   return skipped.length === 0 ? found : [...found, incomplete];
 }
 
-function proxyOf({ kind, state, writesTo, upstream }: ProxyStatus): Proxy {
+function proxyOf(proxy: ProxyStatus, percentMin: number): Proxy {
+  const { kind, state, writesTo, upstream } = proxy;
   const name = PROXY_NAMES[kind];
   if (state === 'offline') return { level: 'critical', text: `${name} is not reporting` };
   if (state === 'failing') return { level: 'critical', text: `${name} cannot be updated` };
   if (state !== 'ok') return { level: 'warning', text: `${name} holds clients` };
+  const crowding = crowdingOf(proxy, percentMin);
+  if (crowding?.isFull === true) return { level: 'critical', text: `${name} is full` };
+  if (crowding !== undefined) return { level: 'warning', text: `${name} is nearly full` };
   if (writesTo !== undefined) return { level: 'ok', text: `${name} writes to ${writesTo}`, target: writesTo };
   return upstream === undefined
     ? { level: 'critical', text: `${name} has no primary` }

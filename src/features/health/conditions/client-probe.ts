@@ -11,6 +11,7 @@ import {
   type SharedFailure,
   VIRTUAL_IP,
 } from '../../probe/status.ts';
+import { isFull } from '../../routing/crowding.ts';
 import { runningPrimary } from '../../routing/members.ts';
 import { type Condition, type Conditions, lostMachine, type Symptom, wholeCluster } from '../condition.ts';
 import { bySetup, ctl, sentence } from '../fixes.ts';
@@ -27,8 +28,8 @@ const SETUP_FIXES: Readonly<Record<string, string>> = {
 
 const CAUSES: Readonly<Record<string, readonly string[]>> = {
   standby: ['commits_blocked/'],
-  haproxy: ['proxy_failing/'],
-  pgbouncer: ['proxy_failing/'],
+  haproxy: ['proxy_failing/', 'proxy_full/'],
+  pgbouncer: ['proxy_failing/', 'proxy_full/'],
 };
 
 export const CLIENT_PROBE_CONDITIONS = {
@@ -54,7 +55,8 @@ export const CLIENT_PROBE_CONDITIONS = {
     heldWith: 'proxy_failing',
     detect: ofResults(({ endpoints }, blocking, snapshot) => {
       const others = endpoints.filter(
-        (each) => each.state === 'failing' && !isUntested(each) && !blocking.includes(each),
+        (each) =>
+          each.state === 'failing' && !isUntested(each) && !blocking.includes(each) && !isReportedFull(each, snapshot),
       );
       return [...new Set(others.map(({ host }) => host))].flatMap((host) =>
         failuresOf({ endpoints: others.filter((each) => each.host === host) }).map((each) => ({
@@ -86,6 +88,12 @@ export const CLIENT_PROBE_CONDITIONS = {
 
 function isUntested({ state, failure }: EndpointStatus): boolean {
   return state === 'new' || failure?.hop === 'probe';
+}
+
+/** `proxy_full` says more about it. */
+function isReportedFull({ failure }: EndpointStatus, { routing }: Snapshot): boolean {
+  const isRefused = failure?.code === PROBE_ERRORS.poolerFull.code;
+  return isRefused && routing?.proxies.some((proxy) => proxy.kind === 'pgbouncer' && isFull(proxy)) === true;
 }
 
 function isStandbyCluster({ view }: Snapshot): boolean {

@@ -1,12 +1,13 @@
 // The conditions of HAProxy and PgBouncer, from what their routers publish in etcd.
 import { durationText } from '../../../core/model/units.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
+import { crowdingOf } from '../../routing/crowding.ts';
 import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
 import { proxyName } from '../../routing/records.ts';
 import type { ProxyStatus } from '../../routing/status.ts';
 import { type Conditions, eachMember, lostMachine, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
 import type { PooledLock } from '../facts/pooled-locks.ts';
-import { bySetup, ctl, sentence, startUnit } from '../fixes.ts';
+import { ctl, sentence, startUnit } from '../fixes.ts';
 import type { Snapshot } from '../snapshot.ts';
 
 const FIND_CLIENTS = 'look for an application that leaks connections, or raise the limit of that proxy';
@@ -42,14 +43,18 @@ export const PROXY_CONDITIONS = {
     about: 'cluster',
     hint: FIND_CLIENTS,
     hurtsClients: true,
-    detect: wholeCluster((snapshot) => crowded(100, snapshot)),
+    detect: wholeCluster((snapshot) => crowded(snapshot, 'full')),
   },
   proxy_clients_high: {
     title: 'proxy nearly full',
     severity: 'warning',
     about: 'cluster',
     hint: FIND_CLIENTS,
-    detect: wholeCluster((snapshot) => crowded(snapshot.limits.connectionsUsedPercent, snapshot)),
+    // A proxy that has filled up has its own alert, and this one neither fires nor ends.
+    detect: wholeCluster((snapshot) => {
+      const symptoms = crowded(snapshot, 'nearly full');
+      return symptoms?.length === 0 && crowded(snapshot, 'full')?.length !== 0 ? undefined : symptoms;
+    }),
   },
   pool_queue: {
     title: 'clients queuing in PgBouncer',
@@ -217,22 +222,23 @@ function deniedLogin(user: string, database: string, cluster: string): Symptom {
   };
 }
 
-function crowded(percentMin: number, snapshot: Snapshot): Symptoms {
+/** `wanted` selects the full proxies, or those that are nearly full. */
+function crowded(snapshot: Snapshot, wanted: 'full' | 'nearly full'): Symptoms {
   return snapshot.routing?.proxies.flatMap((proxy) => {
-    const { clientsUsedPercent: percent = 0, clientLimit, kind } = proxy;
-    if (percent < percentMin || !isKnown(proxy, snapshot)) return [];
-    const name = proxyName(proxy);
-    const limit = `${kind === 'haproxy' ? 'maxconn' : 'max_client_conn'} (${clientLimit})`;
+    const crowding = crowdingOf(proxy, snapshot.limits.connectionsUsedPercent);
+    if (crowding?.isFull !== (wanted === 'full') || !isKnown(proxy, snapshot)) return [];
+    const leak =
+      proxy.largestClientGroup === undefined
+        ? 'If an application leaks connections, restart it.'
+        : 'If those clients have leaked their connections, restart their application. Do not move them to another proxy, because they would fill that too.';
+    const limit =
+      snapshot.isFromSetup === true
+        ? 'proxy.max_clients, and any max_client_conn, in the cluster file, and run "kornakctl setup apply cluster.yml"'
+        : 'the limit of that proxy';
     return {
-      topic: `clients of ${name}`,
-      summary:
-        percent < 100
-          ? `${name} uses at least ${percent}% of ${limit}`
-          : `${name} has reached ${limit}, and serves no new clients`,
-      ...bySetup(
-        snapshot,
-        'Unless an application leaks connections, raise proxy.max_clients, and any max_client_conn, in the cluster file.',
-      ),
+      summary: crowding.text,
+      fix: `${leak} Otherwise raise ${limit}.`,
+      commands: [ctl('routing', 'status', snapshot.cluster)],
     };
   });
 }

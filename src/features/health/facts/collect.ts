@@ -1,4 +1,5 @@
 import { KornakError } from '../../../errors/kornak-error.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import { reasonWithHint } from '../../../postgres/access/base/problems.ts';
 import { readCrashes } from '../../../postgres/observe/health/crash-record.ts';
 import type { RecordPlace } from '../../../postgres/observe/health/checksum-failures.ts';
@@ -11,6 +12,7 @@ import { errorText } from '../../query.ts';
 import { fromDisk } from './from-disk.ts';
 import { certificateFacts } from './certificates.ts';
 import { collationFacts } from './collations.ts';
+import { brokenFiles } from './config-files.ts';
 import { withUsage } from './disk-usage.ts';
 import { diskFacts } from './disks.ts';
 import { readSubscriptions, type SubscriptionReading, SubscriptionWatch } from './failing-subscriptions.ts';
@@ -46,10 +48,15 @@ type ServerFacts = Pick<
 > & { readonly subscriptions?: readonly SubscriptionReading[] | undefined };
 
 /** Costs one connection, a few queries and a few file system calls, so it can run every few seconds. Never rejects. */
-export async function collectMemberFacts(member: LocalMember, pace: Pace = 'routine'): Promise<MemberFacts> {
+export async function collectMemberFacts(
+  member: LocalMember,
+  clock: Clock,
+  pace: Pace = 'routine',
+): Promise<MemberFacts> {
   const config = member.config();
   const unreadable = { disks: [] as string[], certificates: [] as string[] };
   const backlog = fromDisk('archive backlog', () => backlogFacts(member.stateDir, member.dataDir));
+  const broken = brokenFiles(member, clock, pace === 'fresh');
   const [dropped, disks, programs, updates, crashes, { subscriptions, ...server }] = await Promise.all([
     fromDisk('dropped WAL', () => lastDroppedWal(member.stateDir)),
     diskFacts(config, (path) => unreadable.disks.push(path)).then((found) =>
@@ -75,6 +82,7 @@ export async function collectMemberFacts(member: LocalMember, pace: Pace = 'rout
     unreadable,
     ...programs,
     updates,
+    broken_files: await broken,
     crashes,
     suspended_work: member.breaker.list(),
     schema,

@@ -121,6 +121,8 @@ const INSPECTION = z.object({
   fenced_hosts: z.array(z.string()).optional(),
   /** From ALTER SYSTEM. Null replaces a value that may be a secret. Kornak 0.5 lacks it. */
   altered_settings: z.record(z.string(), z.string().nullable()).optional(),
+  /** Why the load history cannot count the errors in a translated log. Kornak 0.10 lacks it. */
+  unreadable_language: z.string().optional(),
   virtual_ip: VIRTUAL_IP_FACTS.optional(),
   /** The directory that `restore --inspect` created, if it exists. */
   inspection_copy: z.string().nullable(),

@@ -137,6 +137,9 @@ const POSTGRES_FACTS = z.object({
 });
 export type PostgresFacts = Shape<typeof POSTGRES_FACTS>;
 
+const BROKEN_FILE = z.object({ program: z.enum(['postgres', 'agent']), file: z.string(), problem: z.string() });
+export type BrokenFile = Shape<typeof BROKEN_FILE>;
+
 const CRASH = z.object({
   at_ms: z.number(),
   process: z.string(),
@@ -189,6 +192,8 @@ export const MEMBER_FACTS = z
     crashes: z.array(CRASH).optional(),
     /** The suspended work of the whole cluster. Absent until etcd has answered, and in Kornak 0.7. */
     suspended_work: z.array(SUSPENDED_WORK).optional(),
+    /** The mistakes that would stop the next start. Absent if they are not known, and in Kornak 0.10. */
+    broken_files: z.array(BROKEN_FILE).optional(),
     /** Absent without `postgres.has_imports`, and until their sources have been read. */
     imports: z.array(IMPORT_STATUS).optional(),
     /** Absent while the load history is off, and in Kornak 0.6. */

@@ -16,10 +16,12 @@ import { fencedHosts } from '../../health/facts/fenced-hosts.ts';
 import { fromAlerts } from '../../health/facts/from-alerts.ts';
 import { fromDisk } from '../../health/facts/from-disk.ts';
 import type { ApiProtection, Inspection } from '../../health/facts/inspection.ts';
+import { unreadableLanguage } from '../../health/facts/log-language.ts';
 import { platformFacts } from '../../health/facts/platform.ts';
 import { pooledLocks } from '../../health/facts/pooled-locks.ts';
 import { programFaults } from '../../health/facts/program-faults.ts';
 import { setAsideCopies } from '../../health/facts/set-aside.ts';
+import { CURRENT_TRENDS } from '../../health/facts/trends.ts';
 import { unmanagedPrimaries } from '../../health/facts/unmanaged-primaries.ts';
 import { inspectVirtualIp } from '../../health/facts/virtual-ip.ts';
 import { thresholdsIn } from '../../health/thresholds.ts';
@@ -48,12 +50,13 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
     deadlineIn(context.clock, SCAN_MS),
   );
   const faults = programFaults(context.sources(), member, deadlineIn(context.clock, SCAN_MS));
+  const language = CURRENT_TRENDS.has(member) ? unreadableLanguage(member) : undefined;
   const fenced = fencedHosts(member);
   const setAside = setAsideCopies(member);
   const inaccessible = fromDisk('inaccessible files', () => inaccessibleFiles(member));
   const altered = fromDisk('altered settings', () => alteredSettings(member.dataDir));
   const [facts, startup, setup, copy, lacksFirewall, primaries, virtualIp, alerting] = await Promise.all([
-    collectMemberFacts(member, 'fresh'),
+    collectMemberFacts(member, context.clock, 'fresh'),
     startupFacts(context, member),
     setupFacts(member),
     fromDisk('inspection copy', () => inspectionCopy(member)),
@@ -86,6 +89,7 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
     logins: await logins,
     fenced_hosts: (await fenced).map(({ name }) => name),
     altered_settings: await altered,
+    unreadable_language: await language,
     virtual_ip: virtualIp,
     inspection_copy: copy ?? null,
     checksums: checksumRecords(context),

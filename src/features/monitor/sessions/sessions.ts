@@ -55,6 +55,8 @@ export const SESSION_LIST = z.object({
   /** The sessions that match the filters, but are beyond the limit. */
   omitted_count: z.number(),
   rows: z.array(TREE_SESSION),
+  /** The proxies that are at or near their limit on clients. Kornak 0.10 lacks it. */
+  crowded_proxies: z.array(z.object({ is_full: z.boolean(), summary: z.string() })).optional(),
 });
 export type SessionList = Shape<typeof SESSION_LIST>;
 

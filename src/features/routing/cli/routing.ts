@@ -10,6 +10,7 @@ import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { formatProblem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { ROUTING_API } from '../api.ts';
+import { crowdedPercent, crowdingOf, isFull } from '../crowding.ts';
 import { proxyName, routingStatus } from '../records.ts';
 import type { ProxyStatus, RoutingStatus } from '../status.ts';
 
@@ -25,11 +26,13 @@ export async function showRouting(named: string | undefined, isJson: boolean, se
     revision: modRevision,
   }));
   const status = routingStatus({ list: (prefix) => keys.filter(({ key }) => key.startsWith(prefix)) }, view);
-  session.terminal.out(isJson ? spacedJson(JSON.parse(JSON.stringify(status))) : statusText(cluster, status));
-  return status.proxies.some(({ problem }) => problem !== undefined) ? 1 : 0;
+  session.terminal.out(
+    isJson ? spacedJson(JSON.parse(JSON.stringify(status))) : statusText(cluster, status, crowdedPercent(view)),
+  );
+  return status.proxies.some((proxy) => proxy.problem !== undefined || isFull(proxy)) ? 1 : 0;
 }
 
-function statusText(cluster: string, { primary, proxies }: RoutingStatus): string {
+function statusText(cluster: string, { primary, proxies }: RoutingStatus, percentMin: number): string {
   if (proxies.length === 0) return `No proxy is registered for ${cluster}. Set kornak.routing where a proxy runs.`;
   const title = oneLine(` Cluster: ${cluster} (primary: ${primary ?? 'none'}) `);
   const problems = proxies.flatMap(({ problem, ...proxy }) =>
@@ -43,11 +46,20 @@ function statusText(cluster: string, { primary, proxies }: RoutingStatus): strin
           }),
         ],
   );
-  return [prettyTable(COLUMNS, proxies.map(rowOf), title), ...problems].join('\n');
+  const crowded = proxies.flatMap((proxy) => crowdingOf(proxy, percentMin) ?? []).map(({ text }) => `${text}.`);
+  return [prettyTable(COLUMNS, proxies.map(rowOf), title), ...problems, ...crowded].join('\n');
 }
 
-function rowOf({ router, kind, address, state, writesTo, upstream, readsFrom = [] }: ProxyStatus): readonly string[] {
-  return [router, kind, address, state, writesTo ?? upstream ?? '', readsFrom.join(', ')].map(oneLine);
+function rowOf(proxy: ProxyStatus): readonly string[] {
+  const { router, kind, address, state, writesTo, upstream, readsFrom = [] } = proxy;
+  return [
+    router,
+    kind,
+    address,
+    state === 'ok' && isFull(proxy) ? 'full' : state,
+    writesTo ?? upstream ?? '',
+    readsFrom.join(', '),
+  ].map(oneLine);
 }
 
 async function anyMember(named: string | undefined, session: Session): Promise<Member> {

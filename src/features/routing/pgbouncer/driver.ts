@@ -16,6 +16,7 @@ import { routedMembers, runningPrimary } from '../members.ts';
 import { currentHold, currentNotice, reconnectRequests, registeredProxies } from '../records.ts';
 import type { ProxyIdentity, ProxyReport } from '../status.ts';
 import { AuthFileWatch } from './auth-file-watch.ts';
+import { ClientGroups } from './client-groups.ts';
 import { AdminConsole, type ConsoleLogin } from './console.ts';
 import { pointFileAt } from './databases-file.ts';
 import { Pause, type PauseOptions } from './pause.ts';
@@ -35,7 +36,7 @@ const RETRY_MS = 100;
 const SHORT_RETRY_S = 0.005;
 
 type Queue = ClientUsage &
-  Pick<ProxyReport, 'waiting' | 'longestWaitSeconds' | 'stalledSeconds' | 'waitTimeoutSeconds'>;
+  Pick<ProxyReport, 'waiting' | 'longestWaitSeconds' | 'stalledSeconds' | 'waitTimeoutSeconds' | 'largestClientGroup'>;
 
 export class PgbouncerDriver implements ProxyDriver {
   readonly identity: ProxyIdentity;
@@ -44,6 +45,7 @@ export class PgbouncerDriver implements ProxyDriver {
   readonly #pauseOptions: PauseOptions;
   readonly #authFile = new AuthFileWatch();
   readonly #stalls = new StalledPools();
+  readonly #groups = new ClientGroups();
   #admin: AdminConsole | undefined;
   #pause: Pause | undefined;
   /** The request that was last taken up. Undefined until the record of an earlier router has been read. */
@@ -150,7 +152,7 @@ export class PgbouncerDriver implements ProxyDriver {
     const nowMs = this.#context.clock.bootMs();
     if (!isHolding && nowMs - this.#queueReadMs < LOAD_INTERVAL_MS) return;
     if (isHolding) this.#stalls.reset();
-    this.#queue = isHolding ? {} : await readQueue(admin, this.#stalls, nowMs);
+    this.#queue = isHolding ? {} : await readQueue(admin, this.#stalls, this.#groups, nowMs);
     this.#queueReadMs = nowMs;
   }
 
@@ -267,12 +269,19 @@ async function readDatabases(admin: AdminConsole): Promise<ReadonlyMap<string, s
   );
 }
 
-async function readQueue(admin: AdminConsole, stalls: StalledPools, nowMs: number): Promise<Queue> {
+async function readQueue(
+  admin: AdminConsole,
+  stalls: StalledPools,
+  groups: ClientGroups,
+  nowMs: number,
+): Promise<Queue> {
   const pools = await admin.query('SHOW POOLS');
   const [timeout, clientsMax] = await admin.settings('query_wait_timeout', 'max_client_conn');
   const clients = (await admin.query('SHOW LISTS')).find(({ list }) => list === 'used_clients')?.['items'];
+  const usage = clientUsage(Number(clients), Number(clientsMax));
   return {
-    ...clientUsage(Number(clients), Number(clientsMax)),
+    ...usage,
+    largestClientGroup: await groups.largest(admin, usage.clientsUsedPercent ?? 0, nowMs),
     waitTimeoutSeconds: timeout === undefined ? undefined : Math.ceil(timeout),
     waiting: pools.reduce((sum, pool) => sum + Number(pool['cl_waiting']), 0),
     stalledSeconds: await stalls.read(admin, pools, nowMs),
