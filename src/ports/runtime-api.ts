@@ -3,8 +3,7 @@ import type { DivergenceRecord } from '../core/model/divergence-record.ts';
 import type { RemoteState } from '../core/model/inspection.ts';
 import type { Upstream } from '../core/model/local-postgres.ts';
 import type { Beat } from '../core/model/leader-signs.ts';
-import type { Asked, PeerStatus } from '../core/model/observation.ts';
-import type { Seen } from '../core/model/seen.ts';
+import type { Asked, PeerAnswer } from '../core/model/observation.ts';
 import type { Snapshot } from '../core/model/snapshot.ts';
 
 import type { ForgetRequest, GrantRequest } from './peers.ts';
@@ -70,7 +69,7 @@ export interface RuntimeApi {
   operate(asked: Asked, budgetMs?: number): Promise<RequestOutcome<string>>;
   /** Reloads the local configuration file. */
   reload(): void;
-  probe(apiUrl: string): Promise<Seen<PeerStatus>>;
+  probe(apiUrl: string): Promise<PeerAnswer>;
   /** Handles a leader's request for a failsafe grant. It is accepted once the grant is durable. */
   grant(request: GrantRequest): Promise<GrantGiven>;
   /**

@@ -1,6 +1,7 @@
 // Validates a switchover or failover request against the cluster, in Patroni's order. WAL positions are not compared here; the
 // leader does that when it steps down.
 import { unlistedBar } from '../../core/explain/candidates.ts';
+import { awaitsManualFailover } from '../../core/explain/recovery-advice.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import { siteProblem } from '../../core/operations/leader-change.ts';
@@ -28,7 +29,8 @@ export async function clusterRefusal(
   if (refusal !== undefined) return errorText(412, refusal);
   const eligible = eligibleMembers(wanted, view, isSynchronous);
   if (eligible.length === 0) return errorText(412, noEligibleMember(wanted, isSynchronous));
-  const answers = await Promise.all(eligible.map((member) => canLead(member, runtimeApi)));
+  const mayBeStopped = wanted.leader === undefined && wanted.candidate !== undefined && view.leader === undefined;
+  const answers = await Promise.all(eligible.map((member) => canLead(member, mayBeStopped, runtimeApi)));
   const able = eligible.filter((_, index) => answers[index]).map(({ name }) => name);
   if (able.length > 0) return loginRefusal(wanted, able, runtimeApi);
   return errorText(412, API_ERRORS.noGoodCandidate({ action: wanted.action }));
@@ -79,10 +81,12 @@ function noEligibleMember({ action, candidate }: Wanted, isSynchronous: boolean)
     : API_ERRORS.noReplica({ action });
 }
 
-async function canLead({ data }: Member, runtimeApi: RuntimeApi): Promise<boolean> {
+/** A stopped server has no status. That is no obstacle if its agent is only waiting for this request. */
+async function canLead({ data }: Member, mayBeStopped: boolean, runtimeApi: RuntimeApi): Promise<boolean> {
   if (data.apiUrl === undefined) return false;
   const status = await runtimeApi.probe(data.apiUrl);
-  return status.kind === 'seen' && !isNeverLeader(status.value.tags) && !status.value.watchdogFailed;
+  if (status.kind === 'seen') return !isNeverLeader(status.value.tags) && !status.value.watchdogFailed;
+  return mayBeStopped && status.hasAgentAnswered === true && awaitsManualFailover(data) && !isNeverLeader(data.tags);
 }
 
 function isVoter({ sync }: ClusterView, name: string): boolean {

@@ -7,7 +7,7 @@ import { positionToText, type WalPosition } from '../model/lsn.ts';
 import { predatesRestore } from '../model/restore.ts';
 import { sizeText } from '../model/units.ts';
 import { isSameSite } from '../model/sites.ts';
-import { fitnessRank } from '../model/fitness.ts';
+import { fitnessRank, hasLostFiles } from '../model/fitness.ts';
 
 /** What a member reports about its data. */
 export interface RecoveryFacts {
@@ -39,6 +39,8 @@ export interface RecoveryPlan {
   readonly missing: string | undefined;
   /** The member that could lead with possible data loss, and what would be lost. */
   readonly fallback: { readonly name: string; readonly price: string } | undefined;
+  /** The best member that only its tags exclude, if no other has intact data. */
+  readonly tagged?: string | undefined;
 }
 
 type Candidate = RecoveryFacts & { readonly position: WalPosition };
@@ -48,14 +50,32 @@ export function planRecovery(all: readonly RecoveryFacts[], view: ClusterView | 
   const serving = all.find((each) => each.server === 'primary' && isCurrentPrimary(each, all, view));
   if (serving !== undefined)
     return settled(serving.name, `${serving.name} is running as primary, so no recovery is needed`);
-  const fit = inElectionOrder(candidatesOf(all, view), view);
-  if (fit.length === 0)
-    return {
-      winner: undefined,
-      why: 'no reachable member has data and is eligible to become the leader',
-      missing: 'any member with data',
-      fallback: undefined,
-    };
+  const members = inElectionOrder(candidatesOf(all, view), view);
+  const lost = members.filter(({ name }) => hasLostFiles(view?.members.find((each) => each.name === name)?.data));
+  const intact = members.filter((each) => !lost.includes(each));
+  const fit = intact.filter(mayLead);
+  const plan = fit.length === 0 ? withoutCandidate(intact, lost) : withCandidates(fit, view);
+  return { ...plan, why: [plan.why, ...lost.map(({ name }) => `${name} has lost files`)].join('; ') };
+}
+
+function mayLead({ neverLeader }: Candidate): boolean {
+  return neverLeader === undefined;
+}
+
+/** A member that has lost files may not even start, so one that only a tag excludes comes first. */
+function withoutCandidate([tagged]: readonly Candidate[], lost: readonly Candidate[]): RecoveryPlan {
+  const last = tagged === undefined ? lost.find((each) => mayLead(each)) : undefined;
+  const price = 'the data in its lost files is missing; if PostgreSQL cannot start on the rest, restore a backup';
+  return {
+    winner: undefined,
+    why: `no reachable member has ${lost.length === 0 ? '' : 'intact '}data and is eligible to become the leader`,
+    missing: tagged === undefined ? 'any member with data' : 'a member that may become the leader',
+    fallback: last && { name: last.name, price },
+    tagged: tagged?.name,
+  };
+}
+
+function withCandidates(fit: readonly Candidate[], view: ClusterView | undefined): RecoveryPlan {
   if (view === undefined) return withoutEtcd(fit);
   const plan = withBars(unionOf(view).length > 0 ? synchronous(fit, view) : asynchronous(fit, view), view);
   const damaged = fit.flatMap(({ name, walProblem }) =>
@@ -116,7 +136,6 @@ function settled(winner: string, why: string): RecoveryPlan {
 function candidatesOf(all: readonly RecoveryFacts[], view: ClusterView | undefined): readonly Candidate[] {
   return all.flatMap((each) =>
     each.position === undefined ||
-    each.neverLeader !== undefined ||
     isForeign(each, view) ||
     (view !== undefined && predatesRestore(view, each.position.timeline))
       ? []

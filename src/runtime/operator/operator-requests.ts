@@ -7,8 +7,7 @@ import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
 import type { RemoteState } from '../../core/model/inspection.ts';
 import type { Upstream } from '../../core/model/local-postgres.ts';
 import type { Beat } from '../../core/model/leader-signs.ts';
-import type { Asked, PeerStatus } from '../../core/model/observation.ts';
-import type { Seen } from '../../core/model/seen.ts';
+import type { Asked, PeerAnswer } from '../../core/model/observation.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
 import { withSecretsOf } from '../../core/settings/hidden-secrets.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
@@ -230,7 +229,7 @@ export class OperatorRequests implements RuntimeApi {
     this.parts.reload();
   }
 
-  probe(apiUrl: string): Promise<Seen<PeerStatus>> {
+  probe(apiUrl: string): Promise<PeerAnswer> {
     return this.parts.peers.probe(apiUrl, BUDGETS.probe);
   }
 

@@ -178,6 +178,31 @@ test.each([
   expect(runtimeApi.asked).toEqual(['http://127.0.0.1:38009/patroni']);
 });
 
+const LOST_FILES = { protocol: 1, can: [], concerns: [{ kind: 'files', detail: 'base is gone' }] };
+
+test.each([
+  ['a failover to a member that has lost files', { kornak: LOST_FILES }, undefined, true],
+  [
+    'a failover to a member that has lost WAL',
+    { kornak: { protocol: 1, can: [], wal: { state: 'lost' } } },
+    undefined,
+    true,
+  ],
+  ['a failover to a member that is down for another reason', {}, undefined, false],
+  ['a failover to a nofailover member', { kornak: LOST_FILES, tags: { nofailover: true } }, undefined, false],
+  ['a failover while there is a leader', { kornak: LOST_FILES }, '/failover', false],
+  ['a switchover', { kornak: LOST_FILES }, '/switchover', false],
+])('a stopped candidate in %s', async (_, data, pathWithLeader, isAccepted) => {
+  const { leader: __, ...vacant } = TWO;
+  const stopped = JSON.stringify({ ...JSON.parse(THIRD), state: 'stopped', ...data });
+  const runtimeApi = new FakeDesk(showing({ ...(pathWithLeader === undefined ? vacant : TWO), 'members/z': stopped }));
+  runtimeApi.peer = { ...unknown('no WAL position'), hasAgentAnswered: true };
+  const write = vi.spyOn(runtimeApi, 'writeFailover').mockResolvedValue({ kind: 'refused' } as never);
+  const body = { candidate: 'z', ...(pathWithLeader === '/switchover' && FROM) };
+  const { code } = await ask(runtimeApi, pathWithLeader ?? '/failover', body);
+  expect([write.mock.calls.length > 0, code === 'KN4312']).toEqual([isAccepted, !isAccepted]);
+});
+
 test('only synchronous standbys are asked in synchronous mode', async () => {
   const runtimeApi = new FakeDesk(showing({ ...SYNC, 'members/z': THIRD }));
   runtimeApi.peer = unknown('refused');

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { recoveryAdvice } from '../../../src/core/explain/recovery-advice.ts';
 import { planRecovery, type RecoveryFacts } from '../../../src/core/explain/recovery-plan.ts';
-import { at, configKey, SYSTEM_ID, syncOf, view } from '../../support/core-builders.ts';
+import { at, configKey, member, SYSTEM_ID, syncOf, view } from '../../support/core-builders.ts';
 
 function facts(name: string, lsn: number, more: Partial<RecoveryFacts> = {}): RecoveryFacts {
   return {
@@ -129,5 +130,33 @@ describe('the safe winner after an outage', () => {
     const one = facts('a', 1000, { wasPrimary: true, position: { timeline: 2, lsn: at(1000) } });
     expect(planRecovery([old, one], undefined)).toMatchObject({ winner: undefined, fallback: { name: 'a' } });
     expect(planRecovery([facts('b', 5000)], undefined)).toMatchObject({ winner: undefined, fallback: { name: 'b' } });
+  });
+});
+
+describe('the advice', () => {
+  const lost = member('a', { kornak: { protocol: 1, can: [], concerns: [{ kind: 'files', detail: 'base is gone' }] } });
+  const stopped = facts('a', 1000, { server: 'down', isExact: false });
+  const tagged = facts('b', 1000, { neverLeader: 'tagged nofailover' });
+
+  function advised(all: readonly RecoveryFacts[], members = [lost]) {
+    const cluster = view({ sync: sync(), members });
+    const plan = planRecovery(all, cluster);
+    return { winner: plan.winner, ...recoveryAdvice(plan, all, cluster) };
+  }
+
+  test('prefers an intact member to the last leader if that has lost files', () => {
+    expect(advised([stopped, facts('b', 900)])).toEqual({ winner: 'b', kind: 'promote', member: 'b' });
+  });
+
+  test('names the tag that keeps the only intact member from leading', () => {
+    for (const all of [[tagged], [stopped, tagged]]) expect(advised(all)).toEqual({ kind: 'untag', member: 'b' });
+  });
+
+  test('never calls a member that has lost files safe, but offers it as the last resort', () => {
+    expect(advised([stopped])).toEqual({ winner: undefined, kind: 'promote', member: 'a' });
+  });
+
+  test('is no failover to a server that is down for another reason, because that would be refused', () => {
+    expect(advised([stopped], [member('a')])).toEqual({ winner: 'a', kind: 'start', member: 'a' });
   });
 });

@@ -8,6 +8,7 @@ import {
   type RecoveryFacts,
   type RecoveryPlan,
 } from '../../../core/explain/recovery-plan.ts';
+import { type RecoveryAdvice, recoveryAdvice } from '../../../core/explain/recovery-advice.ts';
 import { namedCluster, tryRead, noSuchCluster } from '../../../client/read-cluster.ts';
 import { prettyTable } from '../../output/pretty-table.ts';
 import { type RecoveryAnswer, gatherAll } from './recovery-facts.ts';
@@ -36,8 +37,7 @@ interface Found {
   readonly facts: readonly RecoveryFacts[];
   readonly silent: readonly Extract<RecoveryAnswer, { kind: 'silent' }>[];
   readonly plan: RecoveryPlan;
-  /** Undefined if there is no command to run. */
-  readonly command: string | undefined;
+  readonly advice: RecoveryAdvice | undefined;
 }
 
 /** Changes nothing. Exits with 0 if there is a safe candidate or a running primary, and with 1 otherwise. */
@@ -78,7 +78,7 @@ async function find(cluster: string, urls: readonly string[], session: Session):
     facts: [...facts.values()],
     silent,
     plan,
-    command: failsafeLeader === undefined ? commandFor(cluster, plan, view) : undefined,
+    advice: failsafeLeader === undefined ? recoveryAdvice(plan, [...facts.values()], view) : undefined,
   };
 }
 
@@ -89,15 +89,17 @@ function withFailsafe(plan: RecoveryPlan, leader: string | undefined): RecoveryP
   return { winner: undefined, why, missing: leader, fallback: undefined };
 }
 
-/** There is no command to run if the cluster has a leader or etcd is unreachable. */
-function commandFor(
-  cluster: string,
-  { winner, fallback }: RecoveryPlan,
-  view: ClusterView | undefined,
-): string | undefined {
-  const name = winner ?? fallback?.name;
-  if (name === undefined || view === undefined || view.leader !== undefined) return undefined;
-  return `kornakctl failover ${cluster} --candidate ${name} --force`;
+function failoverCommand(cluster: string, member: string): string {
+  return `kornakctl failover ${cluster} --candidate ${member} --force`;
+}
+
+function adviceText({ cluster, facts }: Found, { kind, member }: RecoveryAdvice): string {
+  if (kind === 'promote') return `To promote ${member} now, run: ${failoverCommand(cluster, member)}`;
+  const again = 'If the cluster then has no primary, run this command again.';
+  const why = facts.find(({ name }) => name === member)?.why ?? 'nothing';
+  return kind === 'start'
+    ? `${member} cannot be promoted until its PostgreSQL runs. Its agent reports: ${why}\nRemove any cause that this names. ${again}`
+    : `To let ${member} take over, remove nofailover or failover_priority from the tags in its configuration, and run: kornakctl reload ${cluster} ${member} --force\n${again}`;
 }
 
 function lines(found: Found): readonly string[] {
@@ -125,8 +127,9 @@ function lines(found: Found): readonly string[] {
   ];
 }
 
-function lastLine({ plan: { winner, fallback }, command, etcdError }: Found): string {
-  if (command !== undefined) return `To promote ${winner ?? fallback?.name ?? ''} now, run: ${command}`;
+function lastLine(found: Found): string {
+  const { advice, etcdError } = found;
+  if (advice !== undefined) return adviceText(found, advice);
   return etcdError === undefined ? 'There is no command to run.' : lostEtcdAdvice(false);
 }
 
@@ -175,7 +178,7 @@ function decisionLines({ facts, view }: Found): readonly string[] {
 }
 
 function fields(found: Found): Readonly<Record<string, unknown>> {
-  const { cluster, view, etcdError, facts, silent, plan, command, failsafeLeader } = found;
+  const { cluster, view, etcdError, facts, silent, plan, advice, failsafeLeader } = found;
   return {
     cluster,
     leader: view?.leader?.name ?? null,
@@ -187,6 +190,7 @@ function fields(found: Found): Readonly<Record<string, unknown>> {
     why: plan.why,
     missing: plan.missing ?? null,
     fallback: plan.fallback ?? null,
-    command: command ?? null,
+    command: advice?.kind === 'promote' ? failoverCommand(cluster, advice.member) : null,
+    advice: advice === undefined ? null : adviceText(found, advice),
   };
 }

@@ -1,0 +1,30 @@
+// What an operator can do now to end an outage, given a recovery plan. Each piece of advice must be one that the agents accept.
+import type { ClusterView, MemberData } from '../model/cluster.ts';
+import { hasLostFiles } from '../model/fitness.ts';
+import type { RecoveryFacts, RecoveryPlan } from './recovery-plan.ts';
+
+/** promote: run a manual failover. start: repair what keeps PostgreSQL down. untag: allow the member to lead. */
+export interface RecoveryAdvice {
+  readonly kind: 'promote' | 'start' | 'untag';
+  readonly member: string;
+}
+
+/** The agent keeps this member's server down, and starts it only if a manual failover names the member. */
+export function awaitsManualFailover(data: MemberData | undefined): boolean {
+  return hasLostFiles(data) || data?.kornak?.wal?.state === 'lost';
+}
+
+/** Undefined if a primary is running, if etcd is unreachable, or if no member that answered has data. */
+export function recoveryAdvice(
+  { winner, fallback, tagged }: RecoveryPlan,
+  all: readonly RecoveryFacts[],
+  view: ClusterView | undefined,
+): RecoveryAdvice | undefined {
+  if (view === undefined) return undefined;
+  const chosen = all.find(({ name }) => name === (winner ?? fallback?.name));
+  if (chosen === undefined) return tagged === undefined ? undefined : { kind: 'untag', member: tagged };
+  const { name: member, server } = chosen;
+  const isStopped = server === 'down' && !awaitsManualFailover(view.members.find(({ name }) => name === member)?.data);
+  if (isStopped || server === 'starting') return { kind: 'start', member };
+  return view.leader === undefined ? { kind: 'promote', member } : undefined;
+}
