@@ -60,6 +60,8 @@ export interface Reclone {
   readonly fromLeader: boolean;
   /** The operator has asked to delete the old data. */
   readonly removesData?: true;
+  /** It is withdrawn if the files come back before the data is set aside. */
+  readonly isForLostFiles?: true;
 }
 
 /** A cascading replica temporarily streams from the leader, because its upstream has removed WAL that it needs. */
@@ -79,6 +81,8 @@ export interface Recorded {
   readonly isHeld: boolean;
   /** It is held because the leader should have had this WAL. */
   readonly isProtected?: true;
+  /** That leader has data checksums and the local pages have none, so they cannot be rewound. */
+  readonly lacksChecksums?: true;
   readonly leader: string;
   readonly atMs: number;
 }

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
-import type { ClusterView, KornakCapabilities, MemberData } from '../../../src/core/model/cluster.ts';
+import type { ClusterView, KornakCapabilities, Member, MemberData } from '../../../src/core/model/cluster.ts';
 import { NO_HEALTH, NO_SERVER_HEALTH } from '../../../src/core/model/health.ts';
 import type { LocalPostgres } from '../../../src/core/model/local-postgres.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
@@ -131,6 +131,42 @@ describe('a server that has lost files', () => {
     expect([doomed.rule, jobOf(decide(replaced, doomed.memory))]).toMatchObject(['K30', { kind: 'recordDivergence' }]);
   });
 
+  test('starts without one database only if no other member could take over', () => {
+    const NOFAILOVER = { tags: { nofailover: true } };
+    const starts = (others: readonly Member[], lostFiles: LocalPostgres['lostFiles'], mem: Partial<Memory> = {}) => {
+      const vacant = { ...synchronous('a', ['b'], { members: [reporting('a'), ...others] }), leader: undefined };
+      const server = { ...down({ state: 'shut down' }, true), lostFiles };
+      return jobOf(decide(observation({ postgres: server, cluster: vacant }), memory(mem)))?.kind === 'startStandby';
+    };
+    const lost = { ...DELETED, isOneDatabase: true } as const;
+    const tagged = reporting('b', {}, NOFAILOVER);
+    const walLoss = { end: { timeline: 1, lsn: at(900) }, flushed: { timeline: 1, lsn: at(1000) } };
+    expect([starts([tagged], lost), starts([tagged, reporting('c')], lost)]).toEqual([true, true]);
+    expect({
+      eligible: starts([reporting('b')], lost),
+      absent: starts([], lost),
+      everything: starts([tagged], DELETED),
+      wal: starts([tagged], lost, { walLoss }),
+    }).toEqual({ eligible: false, absent: false, everything: false, wal: false });
+  });
+
+  test('is restarted under its lease if it crashes without one database, and no other member may lead', () => {
+    const members = [reporting('a', {}, { role: 'primary' }), reporting('b', {}, { tags: { nofailover: true } })];
+    const crashed = { ...down(), lostFiles: { ...DELETED, isOneDatabase: true } } as const;
+    const decision = lead(crashed, synchronous('a', ['b'], { members }), { isWalChecked: true, goneMs: LONG_AGO_MS });
+    expect(jobOf(decision)?.kind).toBe('startPrimary');
+  });
+
+  test('is not cloned if its files come back after the clone was decided', () => {
+    const following = synchronous('b', ['c']);
+    const doomed = decide(
+      observation({ postgres: { ...down({}, true), lostFiles: DELETED }, cluster: following }),
+      memory(),
+    );
+    const back = decide(observation({ postgres: down({}, true), cluster: following }), doomed.memory);
+    expect([doomed.memory.reclone?.cause, back.memory.reclone]).toEqual(['broken', undefined]);
+  });
+
   test('is no source of a clone', () => {
     const empty = postgres({ postmaster: undefined, data: { kind: 'empty' } });
     const cloneFrom = (kornak: Partial<KornakCapabilities>) => {
@@ -199,12 +235,13 @@ describe('standbys that must be cloned', () => {
     kind: 'walRemoved' | 'walDamaged',
     other: Partial<MemberData>,
     before: Memory,
-    { laterMs = 0, isAdvancing = false } = {},
+    { laterMs = 0, isAdvancing = false, isStrict = false } = {},
   ) {
     const members = [reporting('a'), reporting('b', {}, { role: 'primary' }), member('c', other)];
     const server = { ...standby({ upstream }), trouble: { kind, text: kind } };
     const peers = new Map([['c', { ...unknown('no WAL position'), isAdvancing }]]);
-    const cluster = synchronous('b', [], { members });
+    const config = configKey({ synchronous_mode: true, failsafe_mode: true, synchronous_mode_strict: isStrict });
+    const cluster = synchronous('b', [], { members, config });
     return decide(observation({ postgres: server, cluster, peers, nowMs: NOW_MS + laterMs }), before);
   }
 
@@ -227,6 +264,22 @@ describe('standbys that must be cloned', () => {
   test('keep their data while another clone makes progress, until that member streams', () => {
     expect(goesAfter('walRemoved', cloning(), 3_600_000, true)).toBe(false);
     expect(goesAfter('walDamaged', { replicationState: 'streaming' }, 0)).toBe(true);
+  });
+
+  test('do not wait for the clone of a nosync member if strict mode needs them, and they only lack WAL', () => {
+    const goes = (kind: 'walRemoved' | 'walDamaged', tags: object, isStrict: boolean, laterMs = 6_000) => {
+      const [other, how] = [{ ...cloning(), tags } as Partial<MemberData>, { isAdvancing: true, isStrict }];
+      const asking = ruled(kind, other, memory(STUCK), how);
+      return ruled(kind, other, asking.memory, { ...how, laterMs }).memory.reclone !== undefined;
+    };
+    expect(goes('walRemoved', { nosync: true }, true)).toBe(true);
+    expect({
+      untagged: goes('walRemoved', {}, true),
+      notStrict: goes('walRemoved', { nosync: true }, false),
+      damaged: goes('walDamaged', { nosync: true }, true),
+      // A member that has just left /sync still publishes the tag.
+      leaving: goes('walRemoved', { nosync: true }, true, 3_000),
+    }).toEqual({ untagged: false, notStrict: false, damaged: false, leaving: false });
   });
 
   test('do not wait for a clone that fails or stalls if they lack WAL', () => {

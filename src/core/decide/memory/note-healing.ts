@@ -37,7 +37,7 @@ const HEALTHY: HealingFacts = {
 /** Tracks a standby's progress. A primary, or a standby that streams and replays, is healthy, which resets its repair state. */
 export function noteHealing(before: Memory, obs: Observation): Memory {
   const isDetourOver = before.detour !== undefined && isOver(before.detour, obs);
-  const mem = noteSpaceFound(isDetourOver ? { ...before, detour: undefined } : before, obs);
+  const mem = noteFilesBack(noteSpaceFound(isDetourOver ? { ...before, detour: undefined } : before, obs), obs);
   const sql = known(obs.postgres.sql);
   if (sql?.kind === 'primary') return revised(mem, HEALTHY);
   const progress = sql === undefined ? mem.progress : progressOf(mem, sql, obs.nowMs);
@@ -45,6 +45,12 @@ export function noteHealing(before: Memory, obs: Observation): Memory {
   const isAsked = mem.reclone?.cause === 'reinitialize' || mem.walLoss !== undefined;
   if (isReplayStuck(sql, progress, obs.nowMs)) return revised(mem, { progress, notStreamingSinceMs: undefined });
   return revised(mem, { ...HEALTHY, progress, ...(isAsked ? { reclone: mem.reclone } : {}) });
+}
+
+/** Crash recovery comes next and writes WAL, which the divergence record of the withdrawn clone would not cover. */
+function noteFilesBack(mem: Memory, { postgres: { lostFiles, data } }: Observation): Memory {
+  if (mem.reclone?.isForLostFiles !== true || lostFiles !== undefined || data.kind !== 'cluster') return mem;
+  return { ...mem, reclone: undefined, recorded: undefined };
 }
 
 /** Compares with the upstream's current position, because the upstream may keep no slot for a member that does not follow it. */

@@ -3,7 +3,10 @@
 import type { Member } from '../../model/cluster.ts';
 import { lacksSpace, type Reclone } from '../../model/healing.ts';
 import type { CloneTurn } from '../../model/memory/repair.ts';
+import { isNeverSync } from '../../model/sync-tags.ts';
 import type { Context } from '../context.ts';
+import { LIMITS } from '../limits.ts';
+import { containsName, unionOf } from '../../election/union.ts';
 
 /** Members that ask at the same moment see each other within this time. */
 const SETTLE_MS = 2_000;
@@ -53,6 +56,19 @@ function mayBeLastCopy({ mem }: Context, cause: Reclone['cause'], others: readon
 }
 
 /**
+ * The members whose clones this one must not wait for. In strict mode every commit is waiting for this member, and the clone of a
+ * `nosync` member would not end that. A member that leaves /sync also publishes that tag for a moment, so the tag must last.
+ */
+function noteNosync(ctx: Context, cause: Reclone['cause'], others: readonly Member[]): CloneTurn['nosync'] {
+  const { config, obs, view, mem, nowMs } = ctx;
+  const isNeeded = config.synchronousMode !== 'off' && config.synchronousModeStrict && !isNeverSync(obs.self.tags);
+  if (cause !== 'walRemoved' || !isNeeded || view === undefined) return [];
+  return others
+    .filter(({ name, data }) => isNeverSync(data.tags) && !containsName(unionOf(view), name))
+    .map(({ name }) => mem.cloneTurn?.nosync.find((each) => each.name === name) ?? { name, sinceMs: nowMs });
+}
+
+/**
  * WAL that is unreadable even after it was fetched again points at the primary, and so does another member's failed clone. Such a
  * standby keeps its data until another one streams. One that lacks WAL can never catch up, so it waits only for a clone that works.
  */
@@ -60,8 +76,10 @@ export function cloneTurn(ctx: Context, cause: Reclone['cause']): TurnVerdict {
   const { mem, me, nowMs } = ctx;
   const others = otherReplicas(ctx);
   if (!mayBeLastCopy(ctx, cause, others)) return { kind: 'go' };
-  const asked = mem.cloneTurn ?? { askedMs: nowMs, first: undefined };
-  const candidates = cause === 'broken' ? others : others.filter((member) => !hasFailed(member));
+  const asked = { askedMs: nowMs, first: undefined, ...mem.cloneTurn, nosync: noteNosync(ctx, cause, others) };
+  const isNosync = ({ name }: Member): boolean =>
+    asked.nosync.some((each) => each.name === name && nowMs - each.sinceMs >= LIMITS.leavingMs + SETTLE_MS);
+  const candidates = cause === 'broken' ? others : others.filter((member) => !hasFailed(member) && !isNosync(member));
   const first =
     candidates.find((member) => keepsTurn(asked, member, me)) ?? candidates.find((member) => isAhead(member, me));
   if (first === undefined) {

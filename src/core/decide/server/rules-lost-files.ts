@@ -5,7 +5,7 @@ import type { Context, Rule, Ruling } from '../context.ts';
 import { isFailoverPossible } from '../failover/failover-possible.ts';
 import { LIMITS } from '../limits.ts';
 import { asDebug, asError } from '../problem-ruling.ts';
-import { forcedCandidate } from '../wal/wal-state.ts';
+import { forcedCandidate, leadsWithoutDatabase } from '../wal/wal-state.ts';
 import { lostFilesProblem } from './own-fitness.ts';
 
 /**
@@ -41,6 +41,8 @@ function killServer(ctx: Context): Ruling | undefined {
   const { mem, obs, nowMs } = ctx;
   const problem = lostFilesProblem(ctx);
   if (problem === undefined || ctx.paused || mayKeepRunning(ctx)) return undefined;
+  // Such a primary is restarted under its lease, as after any crash.
+  if (obs.postgres.postmaster === undefined && leadsWithoutDatabase(ctx)) return undefined;
   const why = problem.message;
   const memory = resignation(ctx, why);
   const event = { kind: 'member.unfit', text: `${ctx.me}: ${why}`, level: 'ERROR', problem } as const;

@@ -10,7 +10,7 @@ import { lsnToText, positionToText } from '../../model/lsn.ts';
 import { releaseStep } from '../lease/release.ts';
 import { asDebug, asError } from '../problem-ruling.ts';
 import { healing, isVoter } from '../replica/healing.ts';
-import { forcedCandidate, isKeptAhead, lossWaitMs } from './wal-state.ts';
+import { forcedCandidate, isKeptAhead, leadsWithoutDatabase, lossWaitMs } from './wal-state.ts';
 import { leaveSyncForRepair } from '../leader/leave-sync.ts';
 import type { Job } from '../../model/job.ts';
 import { withdraw } from '../replica/rules-replica.ts';
@@ -106,7 +106,8 @@ function replaceData(ctx: Context): Ruling | undefined {
   const problem = dataLoss(ctx);
   if (problem === undefined || mem.reclone !== undefined || paused) return undefined;
   if (leader === undefined || leader.name === me) return undefined;
-  const reclone = { cause: 'broken', why: problem.message, fromLeader: false } as const;
+  const files = mem.walLoss === undefined && ({ isForLostFiles: true } as const);
+  const reclone = { cause: 'broken', why: problem.message, fromLeader: false, ...files } as const;
   return { ...asError(problem), memory: { reclone, recorded: undefined }, wakeInMs: 0 };
 }
 
@@ -114,7 +115,7 @@ function replaceData(ctx: Context): Ruling | undefined {
 function stayDown(ctx: Context, laterRules: LaterRules): Ruling | undefined {
   const { held, view } = ctx;
   const problem = dataLoss(ctx);
-  if (problem === undefined || controlOf(ctx) === undefined) return undefined;
+  if (problem === undefined || controlOf(ctx) === undefined || leadsWithoutDatabase(ctx)) return undefined;
   const job = nextJob(ctx, laterRules);
   if (!recovers(job)) return undefined;
   // A start would end the record of lost files, and that member's vote says nothing.

@@ -11,6 +11,7 @@ import { confirmedPosition, highest, lacksRecord } from '../../election/wal-evid
 import { positionOf } from '../failover/vacant.ts';
 import { predatesRestore } from '../../model/restore.ts';
 import { hasLostFiles } from '../../model/fitness.ts';
+import { isNeverLeader } from '../../model/tags.ts';
 import { slotNameOf } from '../../layout/slot-name.ts';
 
 /** The candidate of a manual failover, with which an operator accepts data loss. */
@@ -34,6 +35,20 @@ export function lossWaitMs(ctx: Context): number {
   const isAlone =
     config.useSlots && view.members.every(({ name }) => name === me) && absentMembers(ctx, view).length === 0;
   return isAlone ? 0 : Math.max(0, (mem.candidateSinceMs ?? nowMs) + waitMs - nowMs);
+}
+
+/**
+ * Only one database is missing, and no other member could take over with it. Waiting would only keep the other databases down. An
+ * absent member is awaited, because its tags are not known.
+ */
+export function leadsWithoutDatabase(ctx: Context): boolean {
+  const { view, obs, mem, me } = ctx;
+  if (obs.postgres.lostFiles?.isOneDatabase !== true || mem.walLoss !== undefined || view === undefined) return false;
+  if ((ctx.leader?.name ?? me) !== me || absentMembers(ctx, view).length > 0) return false;
+  const union = unionOf(view);
+  return view.members.every(
+    ({ name, data }) => name === me || isNeverLeader(data.tags) || (union.length > 0 && !containsName(union, name)),
+  );
 }
 
 /** This member lost WAL as the primary, and no other member has taken over in time. */

@@ -9,6 +9,8 @@ export interface CloneTurn {
   readonly first:
     | { readonly name: string; readonly state: string; readonly advancedMs: number; readonly hasBegun: boolean }
     | undefined;
+  /** In strict mode: the other replicas that publish `nosync`, and since when. */
+  readonly nosync: readonly { readonly name: string; readonly sinceMs: number }[];
 }
 
 /** Creating and repairing the data directory: bootstrap, clone, crash recovery and rewind. */
