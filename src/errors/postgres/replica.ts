@@ -47,6 +47,12 @@ export const REPLICA_ERRORS = {
     message: 'could not rewind: {detail}',
     hint: 'fix the cause shown in the output, or run "kornakctl reinit CLUSTER MEMBER"',
   }),
+  checksumsDiffer: defineError({
+    code: 'KN5330',
+    message:
+      '{member} has data checksums and this member has none, so pg_rewind would make the local tables unreadable',
+    hint: 'the member is cloned instead; if remove_data_directory_on_diverged_timelines is false, run "kornakctl reinit CLUSTER MEMBER"',
+  }),
   rewindSourceUnreachable: defineError({
     code: 'KN5310',
     message: 'could not reach the source of the rewind: {detail}',

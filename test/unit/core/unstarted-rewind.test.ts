@@ -4,6 +4,7 @@ import { decide } from '../../../src/core/decide/decide.ts';
 import { LIMITS } from '../../../src/core/decide/limits.ts';
 import type { Job, JobOutcome } from '../../../src/core/model/job.ts';
 import type { Observation } from '../../../src/core/model/observation.ts';
+import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import {
   at,
   configKey,
@@ -85,5 +86,25 @@ describe('diverged data whose rewind cannot start', () => {
 
   test('stays if the attempts were cancelled', () => {
     expect(kinds(OUTCOMES, {}, true)).not.toContain('setAside');
+  });
+});
+
+describe('diverged data that lacks the checksums of its leader', () => {
+  const problem = POSTGRES_ERRORS.checksumsDiffer({ member: 'b' });
+  const outcomes = {
+    ...OUTCOMES,
+    rewind: { kind: 'failed', why: problem.message, problem, wasUnprepared: true },
+  } as const;
+
+  test('is moved aside at once', () => {
+    expect(kinds(outcomes)).toEqual(['recordDivergence', 'rewind', 'setAside']);
+    expect(jobs(outcomes).at(-1)).toEqual({ kind: 'setAside', work: 'diverged', record: '7' });
+  });
+
+  test('stays in place if the settings keep data that cannot be rewound', () => {
+    expect(kinds(outcomes, { remove_data_directory_on_diverged_timelines: false })).toEqual([
+      'recordDivergence',
+      'rewind',
+    ]);
   });
 });

@@ -164,7 +164,17 @@ function noteAside(mem: Memory, ended: FinishedJob): Noted {
   return noteRefusal({ ...mem, unstartedRewinds: Math.min(mem.unstartedRewinds, LIMITS.unstartedRewinds - 1) }, ended);
 }
 
+/** No retry would help, so the member is treated like one without pg_rewind. */
+function noteMissingChecksums(mem: Memory, ended: FinishedJob): Noted {
+  return {
+    memory: { ...mem, recorded: mem.recorded && { ...mem.recorded, lacksChecksums: true } },
+    events: [{ ...failed(ended), level: 'WARNING' }],
+  };
+}
+
 function noteRewind(before: Memory, ended: FinishedJob): Noted {
+  if (ended.outcome.kind === 'failed' && ended.outcome.problem?.code === POSTGRES_ERRORS.checksumsDiffer.code)
+    return noteMissingChecksums(before, ended);
   if (ended.outcome.kind === 'failed' && ended.outcome.wasUnprepared === true)
     return noteUnstartedRewind(before, ended);
   const mem = { ...before, unstartedRewinds: 0 };

@@ -174,6 +174,8 @@ function awaitedBeforeRewind(ctx: Context): string {
 function obstacleToRewind(ctx: Context, control: ControlData): { problem: RewindProblem; why: string } | undefined {
   if (!ctx.config.usePgRewind) return { problem: 'unavailable', why: 'use_pg_rewind is off' };
   if (!control.rewindable) return { problem: 'unavailable', why: 'pg_rewind needs data checksums or wal_log_hints' };
+  if (recordedHere(ctx)?.lacksChecksums === true)
+    return { problem: 'unavailable', why: 'the leader has data checksums, and this member has none' };
   // pg_rewind would find nothing to do, and leave two histories with the same timeline ID.
   if (hasLeaderTimelineId(ctx, control))
     return { problem: 'failed', why: 'pg_rewind cannot repair a divergence within one timeline ID' };

@@ -7,9 +7,14 @@ import { accountForNamedPrograms } from '../../../system/named-programs.ts';
 export interface ControlFile {
   readonly control: ControlData;
   readonly segmentBytes: bigint;
+  /** Every page has a checksum. */
+  readonly hasChecksums: boolean;
   /** Parameters that a standby must not start below, by their names in postgresql.conf. */
   readonly standbyMinimums: ReadonlyMap<string, number>;
 }
+
+/** From PostgreSQL 19 on, higher numbers mean that checksums are being turned on or off. */
+export const CHECKSUMS_ON = 1;
 
 /** In the order of their numbers in pg_control. */
 export const CONTROL_STATES: readonly ControlState[] = [
@@ -78,6 +83,7 @@ export function controlDataFromText(text: string): ControlFile | undefined {
       rewindable: fields.get('wal_log_hints setting') === 'on' || Number(fields.get('Data page checksum version')) > 0,
     },
     segmentBytes: BigInt(fields.get('Bytes per WAL segment') ?? 0),
+    hasChecksums: Number(fields.get('Data page checksum version')) === CHECKSUMS_ON,
     standbyMinimums: minimumsOf(fields),
   };
 }

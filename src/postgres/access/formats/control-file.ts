@@ -1,7 +1,7 @@
 // Decodes global/pg_control without starting pg_controldata, which would delay every change of leader.
 import { lsn } from '../../../core/model/lsn.ts';
 import { MAJOR_VERSIONS } from '../../../core/model/major-versions.ts';
-import { CONTROL_STATES, type ControlFile } from './control-data.ts';
+import { CHECKSUMS_ON, CONTROL_STATES, type ControlFile } from './control-data.ts';
 import { crc32c } from './crc32c.ts';
 
 const BYTES_MIN = 296;
@@ -46,6 +46,7 @@ export function decodeControlFile(bytes: Buffer): ControlFile | undefined {
       rewindable: later.readUInt8(LATER_AT.walLogHints) !== 0 || bytes.readUInt32LE(layout.dataChecksums) > 0,
     },
     segmentBytes: BigInt(bytes.readUInt32LE(layout.segmentBytes)),
+    hasChecksums: bytes.readUInt32LE(layout.dataChecksums) === CHECKSUMS_ON,
     standbyMinimums: new Map(Object.entries(MINIMUMS_AT).map(([name, at]) => [name, later.readInt32LE(at)])),
   };
 }

@@ -2,6 +2,7 @@ import type { Job, JobFacts } from '../../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { keepLogs } from './keep-logs.ts';
 import { readyRemote } from './remote-source.ts';
+import { assertChecksumsFit } from './same-checksums.ts';
 import { archiveReady, fetchFromArchive, serverSetting } from '../archiving/archive-ready.ts';
 import { copyToolEnvironment, runDataWriter } from '../context/copy-programs.ts';
 import { assertNoPendingRestore } from '../../access/conf/pending-restore.ts';
@@ -69,6 +70,7 @@ async function prepare(context: JobContext, job: Rewind): Promise<void> {
   try {
     await archiveReady(context);
     await keepBacklog(context, 'replaced');
+    await assertChecksumsFit(context, job.from);
     await saveOwnFiles(context);
   } finally {
     await logs;
