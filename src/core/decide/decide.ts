@@ -30,6 +30,7 @@ import { FALLBACK, RULES } from './rules.ts';
 import { mayBeReplaced } from './lease/isolation.ts';
 import { noteReportedSuspicion } from './failover/rules-spare-replicas.ts';
 import { noteLockout } from './server/locked-out.ts';
+import { noteMachineHandover } from './server/machine-fault.ts';
 import { noteMissedVoters } from './leader/rules-rejected.ts';
 
 function firstMatch(ctx: Context): { rule: Rule; ruling: Ruling } {
@@ -85,6 +86,7 @@ function withSuspicion(ctx: Context): Context {
     askedCheck: noteAskedCheck(ctx),
     openCheck: noteOpenCheck(ctx),
     lockedOutMs: noteLockout(ctx),
+    machineHandover: noteMachineHandover(ctx),
     ...noteMissedVoters(ctx),
   });
   return mem === ctx.mem ? ctx : { ...ctx, mem };

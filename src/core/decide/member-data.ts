@@ -24,6 +24,7 @@ import { REPORTS_SLOTS } from '../model/logical-slot.ts';
 import { ASYNC_CANDIDATE_CAPABILITY, PREPARATION_CAPABILITY } from '../operations/leader-change.ts';
 import { SUCCESSOR_CHECK_CAPABILITY } from '../model/successor-check.ts';
 import { checkReport } from './server/successor-check.ts';
+import { machineHandoverReport } from './server/machine-fault.ts';
 import { crashEndOf, slotReportOf } from './slots/note-slots.ts';
 import { KEEPS_BACKUPS_CAPABILITY } from '../settings/kept-backups.ts';
 
@@ -148,6 +149,7 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...(ctx.standby?.replayStall && { replayStall: ctx.standby.replayStall }),
     ...fitnessReport(ctx),
     ...checkReport(ctx),
+    ...machineHandoverReport(ctx),
     ...streamOfRejected(ctx),
     ...resignationOf(ctx),
     ...suspicionReportOf(ctx),
@@ -252,6 +254,7 @@ const HEALTH = [
   'unfenced',
   'bound',
   'resigned',
+  'handedOver',
   'suspects',
   'walUnchecked',
   'synchronousCommit',

@@ -126,6 +126,7 @@ const SHAREABLE = {
   'a full lock table': failing(serving, 'lockTable'),
   'a full lock table that fails the agent too': unread(failing(serving, 'lockTable')),
   'a damaged shared catalog': failing(serving, 'sharedCatalog'),
+  'a machine that cannot fork': failing(serving, 'machine', { sinceMs: NOW_MS - 30_000 }),
   'a refused login': unread(withServer(serving, { rejects: true })),
 };
 
@@ -154,6 +155,53 @@ describe.for(Object.entries(SHAREABLE))('a primary with %s', ([, server]) => {
       },
     });
     expect([0, 1].map((quorum) => stepsDown(lead(server, {}, withQuorum(quorum))))).toEqual([true, false]);
+  });
+});
+
+describe('a primary whose machine fails every new session', () => {
+  const PASSED = { passedCheck: CHECK_ID };
+  const failingFor = (ms: number) => failing(serving, 'machine', { sinceMs: NOW_MS - ms });
+
+  test('hands over cleanly after 30 s, and is never published as unfit', () => {
+    expect(stepsDown(lead(failingFor(29_000), PASSED))).toBe(false);
+    const decision = lead(failingFor(30_000), PASSED);
+    expect([decision.rule, jobOf(decision), decision.plan.verdict.kind]).toMatchObject([
+      'H40',
+      { kind: 'stop', mode: 'fast' },
+      'renew',
+    ]);
+    expect(published(decision)).toMatchObject({ handedOver: 10 });
+    expect(published(decision)?.unfit).toBeUndefined();
+  });
+
+  test('is not killed if the agent cannot query it', () => {
+    const decision = lead(unread(failingFor(60_000)), PASSED, { mem: { answeredMs: NOW_MS } });
+    expect(stepsDown(decision)).toBe(false);
+  });
+
+  test('stays for ten minutes after any member has reported such a handover, and passes the report on', () => {
+    const waiting = lead(failingFor(60_000), { ...PASSED, handedOver: 7 });
+    expect([stepsDown(waiting), published(waiting)?.handedOver]).toEqual([false, 7]);
+    const after = (ms: number) =>
+      lead(failingFor(60_000), PASSED, { mem: { machineHandover: { term: 7, sinceMs: NOW_MS - ms } } });
+    expect([stepsDown(after(599_000)), stepsDown(after(600_000))]).toEqual([false, true]);
+  });
+
+  test('stays in strict mode unless the successor has another standby', () => {
+    const withSpare = (more: object) => {
+      const members = [
+        reporting('b', PASSED),
+        { ...reporting('c', {}), data: { ...reporting('c', {}).data, ...more } },
+      ];
+      const config = configKey({ synchronous_mode: true, synchronous_mode_strict: true });
+      const cluster = { members, config, sync: { value: syncOf('a', ['b']), revision: 5 } };
+      return lead(failingFor(60_000), {}, { cluster }).rule === 'H40';
+    };
+    expect([{}, { tags: { nosync: true } }, { replicationState: undefined }].map(withSpare)).toEqual([
+      true,
+      false,
+      false,
+    ]);
   });
 });
 

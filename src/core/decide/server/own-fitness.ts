@@ -34,12 +34,12 @@ export function mayRefillVolumes({ mem, obs }: Context): boolean {
   return mem.reclone?.cause === 'reinitialize' && !missing.some(({ isUnmounted }) => isUnmounted);
 }
 
-/** Describes a listed server error that has failed every new session for long enough. */
+/** Describes a listed server error that has failed every new session for long enough. machine-fault.ts judges the others. */
 export function failingSessions({ obs, config }: Context): string | undefined {
   const { postmaster, starting, health } = obs.postgres;
   const { fault } = health.server;
-  if (fault === undefined || postmaster === undefined || starting || jobHas(obs.job?.job, 'plannedStop'))
-    return undefined;
+  if (fault === undefined || fault.kind === 'machine' || postmaster === undefined) return undefined;
+  if (starting || jobHas(obs.job?.job, 'plannedStop')) return undefined;
   const lasts = fault.lastMs - fault.sinceMs >= Math.max(config.healthTimeoutMs, LIMITS.failingSessionsMs);
   return lasts ? `every new session fails: ${fault.why}` : undefined;
 }

@@ -6,6 +6,7 @@ import type { Context, EventDraft, HeldLease, Rule, Ruling } from '../context.ts
 import { LIMITS } from '../limits.ts';
 import { brokenLink } from './broken-link.ts';
 import { lastingLockout } from './locked-out.ts';
+import { couldCommitWithoutMe, machineFault } from './machine-fault.ts';
 import { stopForCandidate } from './planned-stop.ts';
 import { releaseStep } from '../lease/release.ts';
 import { betterOff, storageBarsStart, unfitOf, walFreeMiB } from './unfit.ts';
@@ -30,7 +31,7 @@ function unfitLeader(ctx: Context): UnfitLeader | undefined {
   const { held, mem } = ctx;
   if (ctx.paused || held === undefined || mem.servingTerm !== held.term || mem.switchover !== undefined)
     return undefined;
-  const unfit = unfitOf(ctx) ?? upgradedInPlace(ctx);
+  const unfit = unfitOf(ctx) ?? upgradedInPlace(ctx) ?? machineFault(ctx);
   const other = unfit === undefined ? undefined : betterOff(ctx, unfit)[0]?.name;
   return unfit === undefined || other === undefined ? undefined : { held, unfit, other };
 }
@@ -172,7 +173,10 @@ function handOver(ctx: Context): Ruling | undefined {
   if (it?.unfit.canShutDown !== true || ctx.primary === undefined || ctx.obs.job !== undefined) return undefined;
   if (ctx.nowMs < ctx.mem.handOverAgainMs || needsRestart(ctx)) return undefined;
   const streaming = new Set(ctx.primary.senders.filter(({ state }) => state === 'streaming').map(({ name }) => name));
-  const candidate = betterOff(ctx, it.unfit).find(({ name }) => streaming.has(name))?.name;
+  const { isMachineFault = false } = it.unfit;
+  const candidate = betterOff(ctx, it.unfit).find(
+    (member) => streaming.has(member.name) && (!isMachineFault || couldCommitWithoutMe(ctx, member)),
+  )?.name;
   if (candidate === undefined) return undefined;
   const why = `${it.unfit.why}; ${candidate} ${it.unfit.kind === 'full' ? 'has more free space' : 'is healthier'}`;
   const switchover: Memory['switchover'] = {
@@ -186,7 +190,11 @@ function handOver(ctx: Context): Ruling | undefined {
   return {
     why: `switchover to ${candidate}: ${why}`,
     steps: [stopForCandidate(ctx, candidate, { why })],
-    memory: { switchover, handOverAgainMs: ctx.nowMs + LIMITS.handOverAgainMs },
+    memory: {
+      switchover,
+      handOverAgainMs: ctx.nowMs + LIMITS.handOverAgainMs,
+      ...(isMachineFault && { machineHandover: { term: it.held.term, sinceMs: ctx.nowMs } }),
+    },
     events: [unfitEvent(ctx, { ...it, other: candidate })],
     wakeInMs: LIMITS.paceMs,
   };

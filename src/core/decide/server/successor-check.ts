@@ -8,13 +8,15 @@ import type { Memory } from '../../model/memory.ts';
 import type { Plan } from '../../model/plan.ts';
 import type { Context } from '../context.ts';
 import { LIMITS } from '../limits.ts';
+import { machineFault } from './machine-fault.ts';
 import { missingVolume } from './own-fitness.ts';
 import { essentialVolumes, rejectedAgent, unfitOf } from './unfit.ts';
 
 /** The leader's check. It keeps its id for as long as the fault lasts. */
 export function noteAskedCheck(ctx: Context): Memory['askedCheck'] {
   const { held, paused, view, mem } = ctx;
-  const kind = held === undefined || paused ? undefined : (rejectedAgent(ctx) ?? unfitOf(ctx))?.check;
+  const kind =
+    held === undefined || paused ? undefined : (rejectedAgent(ctx) ?? unfitOf(ctx) ?? machineFault(ctx))?.check;
   if (kind === undefined) return undefined;
   return mem.askedCheck?.kind === kind ? mem.askedCheck : view && { id: view.revision, kind };
 }

@@ -14,6 +14,8 @@ export interface Unfit {
   readonly canShutDown?: boolean;
   /** Standbys can share the fault, so a leader steps down only for one that has passed this check. */
   readonly check?: CheckKind;
+  /** Load may be the cause, so the handover has further conditions. */
+  readonly isMachineFault?: true;
 }
 
 /** The network loses the WAL for every standby. */

@@ -7,6 +7,7 @@ import { reasonOf } from '../base/job-failure.ts';
 import { OneAtATime } from '../../../system/one-at-a-time.ts';
 import type { Login } from '../base/options.ts';
 import { type FailedBackend, SqlFailure } from '../base/sql-failure.ts';
+import { withForkFailure } from './fork-failure.ts';
 import { defaultPassword, withDefaultOptions } from './libpq-defaults.ts';
 import { hasLoginTriggers, newerTimeouts, NO_EVENT_TRIGGERS, SEARCH_PATH, sessionOptions } from './session-settings.ts';
 import { tlsOptions, type Transport, transportsFor } from './sql-tls.ts';
@@ -120,7 +121,8 @@ export class SqlConnection {
     const known = triggerHandling.get(loginKey(place));
     const handling = runsStatements || known === 'skip' ? known : undefined;
     let isReached = false;
-    const socket = new Socket().once('connect', () => (isReached = true));
+    let greeting: Buffer | undefined;
+    const socket = new Socket().once('connect', () => (isReached = true)).once('data', (bytes) => (greeting = bytes));
     const client = new Client({
       ...clientConfig(place, purpose, socket, handling),
       ssl,
@@ -155,7 +157,7 @@ export class SqlConnection {
         connection.destroy();
         if (!isReached && place.keepsDefaults === true && codeOf(error) === undefined)
           throw new SqlFailure(reasonOf(error), 'ETIMEDOUT');
-        throw error;
+        throw withForkFailure(error, greeting);
       });
     return connection;
   }

@@ -7,6 +7,7 @@ import { isAlive, readProcess } from '../../../system/process-table.ts';
 import { assertServedBy } from '../../access/sql/served-by.ts';
 import {
   cannotConnectNow,
+  isConnectionLost,
   isTooManyConnections,
   type Sql,
   SqlConnection,
@@ -15,6 +16,7 @@ import {
 } from '../../access/sql/sql-connection.ts';
 import { isRejection, sessionFaultOf } from '../../access/sql/session-fault.ts';
 import { reasonOf } from '../../access/base/job-failure.ts';
+import { SqlFailure } from '../../access/base/sql-failure.ts';
 import { lockHolder, lsnWithLockRoom } from './lock-table.ts';
 
 const EVERY_MS = 2_000;
@@ -45,6 +47,10 @@ type Follower = (connection: Sql, postmaster: PostmasterId, deadline: Deadline) 
 
 function keyOf(postmaster: PostmasterId | undefined): string | undefined {
   return postmaster && `${postmaster.pid} ${postmaster.startTicks}`;
+}
+
+function isClosedUnread(error: unknown): boolean {
+  return isConnectionLost(error) || (error instanceof SqlFailure && error.code === 'EPIPE');
 }
 
 /**
@@ -189,8 +195,12 @@ export class ServerProbe {
   }
 
   #faultAfter(error: unknown, cause: Cause, sentMs: number): SessionFault | undefined {
-    const kind = sessionFaultOf(error);
-    return kind && { ...cause, sinceMs: sentMs, ...this.#health.fault, kind, lastMs: sentMs };
+    const [kind, before] = [sessionFaultOf(error), this.#health.fault];
+    // A postmaster that cannot fork closes the connection at once, so its error is not always received.
+    if (before?.kind === 'machine' && isClosedUnread(error)) return before;
+    // The two groups have different time limits, so the time of one does not count for the other.
+    const earlier = (before?.kind === 'machine') === (kind === 'machine') ? before : undefined;
+    return kind && { ...cause, sinceMs: sentMs, ...earlier, kind, lastMs: sentMs };
   }
 
   /** Tries a commit only if sessions are waiting for WAL and the flush position has not advanced. */

@@ -1,0 +1,138 @@
+// Situations in which a protection, or the lack of one, must not leave the cluster without a usable primary.
+import { readdir, readFile, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { expect, test } from 'vitest';
+import { runChecked } from '../../../src/local/process/run.ts';
+import { binDirCandidates } from '../../../src/postgres/access/programs/binaries.ts';
+import { LONG_LEASE, ownCluster, startMembers, startPair, startWriter } from '../../support/cluster-fixtures.ts';
+import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
+import { LOST_COMMIT } from '../../support/violations.ts';
+
+const dcs = { synchronous_mode: true, loop_wait: 2, kornak: LONG_LEASE };
+
+function asPostgres(...command: readonly string[]): Promise<string> {
+  const prefix = process.getuid?.() === 0 ? ['setpriv', '--reuid=postgres', '--regid=postgres', '--init-groups'] : [];
+  return runChecked([...prefix, ...command]);
+}
+
+async function oldCopies({ dataDir }: TestMember): Promise<number> {
+  return (await readdir(dirname(dataDir))).filter((name) => name.includes('.diverged-')).length;
+}
+
+/** A primary that has noticed the deletion of the database `obsolete`. Its only replica may not lead. */
+async function withoutDatabase(cluster: TestCluster): Promise<{ leader: TestMember; replica: TestMember }> {
+  const { leader, replica } = await startPair(cluster);
+  await cluster.synchronous();
+  await leader.sql('create database obsolete', [], 30_000);
+  await leader.sql('checkpoint');
+  const [row] = await leader.sql(`select oid from pg_database where datname = 'obsolete'`);
+  // What is missing at the agent's first check does not count, and nothing shows when that has run.
+  await until('the primary has run for 3 s', async () => {
+    const [age] = await leader.sql(`select now() - pg_postmaster_start_time() > '3 s' as is_old`);
+    return age?.['is_old'] === true;
+  });
+  await rm(join(leader.dataDir, 'base', String(row?.['oid'])), { recursive: true });
+  await until(
+    'the loss is published',
+    async () => (await cluster.storeValue('members/a'))?.includes('"files"'),
+    60_000,
+  );
+  return { leader, replica };
+}
+
+const TAGGED_PAIR = {
+  members: ['a', 'b'],
+  dcs,
+  more: (name: string) => (name === 'b' ? { tags: { nofailover: true } } : {}),
+};
+
+test('one deleted database keeps the others neither down nor, once it is dropped, from being cloned', async () => {
+  const cluster = await ownCluster(TAGGED_PAIR);
+  const { leader, replica } = await withoutDatabase(cluster);
+  const writer = await startWriter(cluster);
+  await leader.shutDown();
+  leader.start();
+  await cluster.healthy(90_000);
+  await writer.acknowledges();
+
+  await replica.shutDown();
+  await rm(replica.dataDir, { recursive: true });
+  replica.start();
+  await until('the clone waits', async () => (await replica.log()).includes('before cloning'), 60_000);
+  expect(await readdir(replica.dataDir).catch(() => [])).toEqual([]);
+  await leader.sql('drop database obsolete', [], 60_000);
+  expect((await cluster.healthy(90_000)).name).toBe('a');
+  expect(await writer.lost(), LOST_COMMIT).toEqual([]);
+});
+
+test('while the replica is absent, the command that recover --plan prints ends the wait', async () => {
+  const cluster = await ownCluster(TAGGED_PAIR);
+  const { leader, replica } = await withoutDatabase(cluster);
+  const writer = await startWriter(cluster);
+  await replica.killNode();
+  await leader.killNode();
+  await until(
+    'the key of the replica has expired',
+    async () => (await cluster.storeValue('members/b')) === undefined,
+    60_000,
+  );
+  leader.start();
+  const command = await until('the plan has a command', async () => {
+    const { stdout } = await cluster.ctl('recover', '--plan');
+    return stdout.includes('a has lost files') ? /run: kornakctl (failover .*)/.exec(stdout)?.[1] : undefined;
+  });
+  expect(await leader.postgresPids()).toEqual([]);
+  expect(await cluster.ctl(...command.split(' '))).toMatchObject({ code: 0 });
+  await writer.acknowledges(60_000);
+  expect(await writer.lost(), LOST_COMMIT).toEqual([]);
+});
+
+test('a former primary without checksums is cloned after a failover, but not after a switchover', async () => {
+  const cluster = await ownCluster({ members: ['a', 'b'], dcs });
+  const { leader, replica } = await startPair(cluster);
+  await leader.sql('create table orders as select generate_series(1, 50000) as id');
+  await leader.sql('vacuum freeze');
+  await leader.shutDown();
+  await cluster.primary(60_000, leader);
+  await asPostgres(join(binDirCandidates()[0] ?? '', 'pg_checksums'), '--disable', '--no-sync', leader.dataDir);
+  leader.start();
+  const switchTo = async ({ name }: TestMember): Promise<void> => {
+    await cluster.healthy(90_000);
+    await cluster.synchronous();
+    expect(await cluster.ctl('switchover', '--candidate', name, '--force')).toMatchObject({ code: 0 });
+    expect((await cluster.healthy(90_000)).name).toBe(name);
+  };
+  for (const member of [leader, replica, leader]) await switchTo(member);
+  expect([await oldCopies(leader), await leader.show('data_checksums')]).toEqual([0, 'off']);
+
+  // These pages get no valid checksum, and a rewind would not copy them.
+  await leader.sql('update orders set id = id + 1');
+  await leader.sql('vacuum freeze');
+  await leader.sql('checkpoint');
+  await cluster.synchronous();
+  await leader.killNode();
+  await cluster.primary(60_000, leader);
+  leader.start();
+  await cluster.healthy(120_000);
+  expect(await leader.sql('select count(*)::int as rows from orders')).toEqual([{ rows: 50_000 }]);
+  expect([await oldCopies(leader), await leader.show('data_checksums')]).toEqual([1, 'on']);
+});
+
+test('a primary that cannot fork hands over cleanly, and every member knows of it', async () => {
+  const cluster = await ownCluster({ dcs });
+  const [first] = await startMembers(cluster);
+  await cluster.synchronous();
+  const writer = await startWriter(cluster);
+  const limitProcesses = async ({ dataDir }: TestMember, limit: string): Promise<void> => {
+    const [pid = ''] = (await readFile(join(dataDir, 'postmaster.pid'), 'utf8')).split('\n');
+    await asPostgres('prlimit', '--pid', pid, `--nproc=${limit}:`);
+  };
+  await limitProcesses(first, '1');
+  const second = await cluster.primary(90_000, first);
+  await writer.acknowledges();
+  expect(await first.log()).toMatch(/every new session fails: could not fork[^]*releasing the leader lock/);
+  expect((await cluster.healthy(90_000)).name).toBe(second.name);
+  expect([await oldCopies(first), (await first.log()).includes('running pg_rewind')]).toEqual([0, false]);
+  for (const { name } of cluster.members) expect(await cluster.storeValue(`members/${name}`)).toContain('handed_over');
+  expect(await writer.lost(), LOST_COMMIT).toEqual([]);
+});
