@@ -80,6 +80,9 @@ export const SHARED_FAULTS = [
   'own-locks-fail-agent',
   'own-refused-login',
   'own-full-disk',
+  'own-machine',
+  'all-machines',
+  'machine-of-strict-pair',
   'locked-out',
   'lost-memory',
   'overflow-and-outage',
@@ -90,9 +93,11 @@ export type SharedFault = (typeof SHARED_FAULTS)[number];
 export const MISHAPS = [
   'signalled-shutdown',
   'blocked-rewind',
+  'checksums-differ',
   'old-snapshot',
   'unreadable-backlog',
   'unchecked-recovery',
+  'connection-storm',
   'running-servers',
   'post-bootstrap',
 ] as const;
@@ -111,6 +116,25 @@ export interface BadMachine {
   readonly reinitializesVoter?: boolean;
   /** The faults are no reason for a change of leader. */
   readonly keepsPrimary?: true;
+}
+
+/** What is not given here is drawn from the seed. */
+export interface Incident {
+  readonly memberCount?: 2 | 3;
+  readonly isStrict?: boolean;
+  /** The tags of the replicas. `last` is one of them, and the only one in a pair. */
+  readonly tags?: 'none' | 'last-nofailover' | 'all-nofailover' | 'last-nosync' | 'last-reporting';
+  /** In a cluster of three, the last replica is being cloned for longer than the run lasts. */
+  readonly hasSlowClone?: boolean;
+  /** The machines of the replicas that the mishap spares lose power at the same time, and stay down. */
+  readonly losesReplicas?: boolean;
+  /** lacks-wal: the primary removes WAL that the member needs, and there is no archive. */
+  readonly mishap?: LastingFault | 'lacks-wal';
+  readonly target?: 'primary' | 'voter' | 'all';
+  /** Infinity: never. */
+  readonly undoneAfterMs?: number;
+  /** What then happens to the agents of the target. */
+  readonly restart?: 'none' | 'killed' | 'stopped' | 'reboot';
 }
 
 export interface SiteOptions {
@@ -175,6 +199,8 @@ export interface Options {
   readonly libraryChange?: LibraryChange;
   /** One machine gets faults that are never repaired, which is checked by A12. They replace all other faults. */
   readonly badMachine?: BadMachine;
+  /** A mishap in a cluster of any shape, which is checked by A13 and A14. It replaces all other faults. */
+  readonly incident?: Required<Incident>;
   /** Happens once. */
   readonly electionRace?: ElectionRace;
 

@@ -30,6 +30,7 @@ import { damagedWal, withDamagedWal } from './fault/damaged-wal.ts';
 import { machinePauses } from './fault/machine-pauses.ts';
 import { breakOneMachine, FIRST_SEED_WITH_BAD_MACHINE, withBadMachine } from './fault/bad-machine.ts';
 import type { Survival } from './check/survival-check.ts';
+import { FIRST_SEED_WITH_INCIDENT, stageIncident, withIncident } from './fault/incidents.ts';
 import { arrangeMishap } from './fault/mishaps.ts';
 
 /** How often the cluster's health is checked after the faults. */
@@ -68,7 +69,7 @@ export interface RunResult {
   readonly simulatedMs: number;
   readonly events: number;
   readonly trace: readonly string[];
-  /** Only in a run with a bad machine. */
+  /** Only in a run with a bad machine or an incident. */
   readonly survival?: Survival;
 }
 
@@ -106,9 +107,12 @@ export async function simulate(request: RunRequest): Promise<RunResult> {
     atRest: request.atRest ?? ((goOnNow) => void cluster.settler.settle().then(goOnNow)),
   } satisfies Events;
   const injector = new Injector(cluster, new Chance(options.seed ^ 0x6a09e667));
-  const { badMachine } = options;
-  if (badMachine === undefined) return injectAndRepair(cluster, injector, request, events);
-  const survival = breakOneMachine(cluster, new Chance(options.seed ^ 0x80deb1fe), badMachine);
+  const { badMachine, incident } = options;
+  const chance = new Chance(options.seed ^ 0x80deb1fe);
+  const survival = incident
+    ? stageIncident(cluster, chance, incident)
+    : badMachine && breakOneMachine(cluster, chance, badMachine);
+  if (survival === undefined) return injectAndRepair(cluster, injector, request, events);
   while (!survival.isOver()) await advance(cluster, cluster.agenda.nowMs + POLL_MS, events);
   const end = { healedAtMs: cluster.agenda.nowMs, events: events.count, standstills: new Map() };
   return { ...resultOf(cluster, injector, end), survival: survival.result };
@@ -169,6 +173,7 @@ async function injectAndRepair(
 function optionsFor({ seed, isSoak, mutant }: RunRequest): Options {
   const chosen = isSoak === true ? soakOptionsOf(optionsOf(seed)) : optionsOf(seed);
   if (mutant !== undefined) return mutant.options?.(chosen) ?? chosen;
+  if (seed >= FIRST_SEED_WITH_INCIDENT) return withIncident(chosen);
   if (seed >= FIRST_SEED_WITH_BAD_MACHINE) return withBadMachine(chosen);
   const placed = withGrayLinks(seed >= FIRST_SEED_WITH_SITES ? withSites(chosen) : chosen);
   // One seed of nineteen has damaged WAL instead of the other faults.

@@ -1,3 +1,5 @@
+import type { Tags } from '../../src/core/model/cluster.ts';
+import { isNeverLeader } from '../../src/core/model/tags.ts';
 import { FOREIGN_SYSTEM_ID, holds } from '../database/disk.ts';
 import { contains, normalized, type WalEnd, walEndToText } from '../database/wal.ts';
 import type { PgHost, PgServer, Witness } from '../database/world.ts';
@@ -23,6 +25,8 @@ import { DamageCheck } from './damage-check.ts';
 const PROMOTE_MS = 260;
 /** The guard's reaction time: its timer plus the kill. */
 const KILL_MS = 15;
+
+type MemberOf = (name: string) => (Fencers & { readonly tags: Tags }) | undefined;
 
 export interface CheckContext {
   readonly agenda: Agenda;
@@ -69,14 +73,14 @@ export class Checker implements Witness {
   /** Tracks whether an agent or a guard could have fenced each member. */
   private readonly guards: GuardWatch;
   readonly refusals: RefusalWatch;
+  /** The members that an operator has named in a failover, knowing that they have lost files. */
+  readonly forcedCandidates = new Set<string>();
+  private readonly memberOf: MemberOf;
   private readonly stop = new StopCheck();
   readonly damage = new DamageCheck((text) => this.fail('I11', text));
 
-  constructor(
-    context: CheckContext,
-    hosts: ReadonlyMap<string, PgHost>,
-    fencersOf: (name: string) => Fencers | undefined,
-  ) {
+  constructor(context: CheckContext, hosts: ReadonlyMap<string, PgHost>, fencersOf: MemberOf) {
+    this.memberOf = fencersOf;
     this.agenda = context.agenda;
     this.guards = new GuardWatch(fencersOf, () => this.agenda.nowMs);
     this.refusals = new RefusalWatch(() => this.agenda.nowMs);
@@ -291,11 +295,22 @@ export class Checker implements Witness {
     this.fail('I7', `${host.name} starts PostgreSQL after an interrupted rewind`);
   }
 
-  /** Such a directory is better than nothing only if no other member may lead. */
-  startedWithoutFiles({ name }: PgHost): void {
+  /** Such a directory is better than nothing only if no other member may lead, or an operator says so. */
+  startedWithoutFiles({ name, disk }: PgHost): void {
     const { sync } = this.ledger();
-    if ([sync.leader, ...sync.voters].some((other) => other !== undefined && other !== name))
+    const mayLead = (other: string): boolean =>
+      disk.lostFiles?.isOneDatabase !== true || !isNeverLeader(this.memberOf(other)?.tags);
+    const rivals = [sync.leader, ...sync.voters].filter(
+      (other) => other !== undefined && other !== name && mayLead(other),
+    );
+    if (rivals.length > 0 && !this.forcedCandidates.has(name))
       this.fail('I7', `${name} starts PostgreSQL on a directory that has lost files`);
+  }
+
+  /** A server that lost the database itself may not have published that yet. A later one has. */
+  copies({ files, hasLostDatabase }: PgServer, { name }: PgHost): void {
+    if (files.lacksDatabase === 'noticed' && !hasLostDatabase)
+      this.fail('I7', `${name} is copied from a primary that is known to lack a database`);
   }
 
   /** Any `quorum + 1` of the members in /sync must include one that has every acknowledged commit. */
@@ -395,10 +410,10 @@ function overstayed(term: Term, nowMs: number): string | undefined {
 }
 
 function hasLostFiles({ disk, server }: PgHost): boolean {
-  const { isIncomplete = false, lacksDatabase = false } = disk.files ?? {};
+  const { isIncomplete = false, lacksDatabase } = disk.files ?? {};
   return (
     isIncomplete ||
-    lacksDatabase ||
+    lacksDatabase !== undefined ||
     disk.lostFiles !== undefined ||
     (server !== undefined && server.files !== disk.files)
   );

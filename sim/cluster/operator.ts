@@ -91,7 +91,11 @@ export class Operator {
 
   failover(chance: Chance): void {
     const candidate = chance.pick(this.cluster.members)?.name;
-    if (candidate !== undefined) this.write(this.cluster.keys.failover, encodeFailover({ candidate }));
+    if (candidate !== undefined) this.failoverTo(candidate);
+  }
+
+  failoverTo(candidate: string): void {
+    this.write(this.cluster.keys.failover, encodeFailover({ candidate }));
   }
 
   /** Does what `kornakctl accept-gap` does, for every logical slot that has a gap. */

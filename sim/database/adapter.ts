@@ -10,15 +10,15 @@ import type { JobControl, Postgres } from '../../src/ports/postgres.ts';
 import type { Process } from '../time/process.ts';
 import { isStalled, writeRefusal } from './disk-fault.ts';
 import { failed, JobRun } from './job-run.ts';
-import { type JobPlace, runJob } from './jobs.ts';
+import { DONE, type JobPlace } from './job-place.ts';
+import { runJob } from './jobs.ts';
 import { LoginChecks } from './login-checks.ts';
 import { lookAt } from './look.ts';
+import { noteLostFiles } from './lost-files.ts';
 import { advance, isInUse, physicalSlot, tend } from './slots.ts';
 import { forksOf } from './wal.ts';
 import type { PgHost, PgServer, PgWorld } from './world.ts';
 import type { LongWork } from '../../src/core/model/long-work.ts';
-
-const DONE: JobOutcome = { kind: 'done', facts: {} };
 
 /** The PostgreSQL port of one agent, over the simulated server on its machine. */
 export class SimPostgres implements Postgres {
@@ -31,7 +31,7 @@ export class SimPostgres implements Postgres {
   private readonly process: Process;
   private readonly place: JobPlace;
   private readonly listeners: ((what: string) => void)[] = [];
-  private isCheckingWal = false;
+  private running: Job['kind'] | undefined;
   private watched: PgServer | undefined;
   private work: LongWork | undefined;
 
@@ -60,9 +60,9 @@ export class SimPostgres implements Postgres {
   async run(job: Job, control: JobControl, deadlineMs: number): Promise<JobOutcome> {
     this.world.trace.note(this.host.name, () => `job ${job.kind} begins`);
     this.watched = undefined;
-    this.isCheckingWal = job.kind === 'checkWal';
+    this.running = job.kind;
     const outcome = await runJob(job, new JobRun(this.process, control, deadlineMs), this.place);
-    this.isCheckingWal = false;
+    this.running = undefined;
     this.world.trace.note(
       this.host.name,
       () => `job ${job.kind} ends: ${outcome.kind === 'done' ? 'done' : outcome.why}`,
@@ -193,12 +193,9 @@ export class SimPostgres implements Postgres {
     });
   }
 
-  /** The files of the server that ran at the last look are compared, so a server that has just exited counts too. */
   private look(): LocalPostgres {
-    const { disk, server } = this.host;
-    const watched = this.watched ?? server;
-    if (watched !== undefined && watched.files !== disk.files && !isStalled(disk))
-      disk.lostFiles ??= { detail: 'its files are gone', isReplaced: disk.files?.backupLabel === true };
+    const { server } = this.host;
+    noteLostFiles(this.host, this.watched ?? server);
     this.watched = server;
     const observed = lookAt(this.host);
     const { refused } = this.logins;
@@ -212,9 +209,11 @@ export class SimPostgres implements Postgres {
   }
 
   private withWork(observed: LocalPostgres): LocalPostgres {
-    const { server, machine } = this.host;
+    const { server, machine, disk } = this.host;
+    if (disk.slowCloneMs !== undefined && this.running === 'clone')
+      return { ...observed, work: { activity: 'copying', advancedMs: machine.bootMs() } };
     if (this.world.behavior.longRecoveryMs === undefined) return observed;
-    if (this.isCheckingWal || server?.replayedAll === false)
+    if (this.running === 'checkWal' || server?.replayedAll === false)
       this.work = { activity: 'recovering', advancedMs: machine.bootMs() };
     return { ...observed, work: this.work };
   }

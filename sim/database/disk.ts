@@ -48,8 +48,12 @@ export interface ClusterFiles {
   garbledFrom?: WalEnd | undefined;
   /** Files that recovery needs are missing, so no server starts on this directory or on a copy of it. */
   isIncomplete?: boolean;
-  /** The directory of a database is missing, which does not prevent a start. */
-  lacksDatabase?: boolean;
+  /** They were renamed rather than deleted. */
+  wasRenamed?: boolean;
+  /** The directory of a database is missing, which does not prevent a start. An agent notices that only on a running primary. */
+  lacksDatabase?: 'unnoticed' | 'noticed' | undefined;
+  /** Its pages have no checksums. */
+  lacksChecksums?: boolean;
   /** The agent has found that the primary went backwards. */
   isAhead?: boolean;
   /** The check of the WAL cannot run. */
@@ -96,6 +100,11 @@ export interface Disk {
   readonly defects: Set<Defect>;
   /** The agent's record that files were deleted or replaced under a running server. */
   lostFiles?: LostFiles | undefined;
+  /** The files that the record describes. It ends if they return. */
+  lostCopy?: ClusterFiles | undefined;
+  filesAwaitedUntilMs?: number;
+  /** How long a clone takes over this machine's slow link. */
+  slowCloneMs?: number;
 }
 
 /**

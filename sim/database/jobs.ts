@@ -8,32 +8,21 @@ import {
 } from '../../src/core/model/job.ts';
 import { lsn } from '../../src/core/model/lsn.ts';
 import { crashRecoveryMs } from './crash-recovery.ts';
-import { type ClusterFiles, type DivergenceNote, newFiles, refusesLogins } from './disk.ts';
+import { type ClusterFiles, newFiles } from './disk.ts';
 import { failStart, failsToStart, obstacleToPromotion, witnessStart } from './defects.ts';
 import { isStalled } from './disk-fault.ts';
 import { failed, type JobRun } from './job-run.ts';
+import { DONE, type JobOf, type JobPlace } from './job-place.ts';
+import { clone, reach, recordDivergence, rewind, setAside } from './repair-jobs.ts';
 import { Server } from './server.ts';
 import { copyOf } from './slots.ts';
-import { contains, forksOf, normalized, type WalEnd, walEndToText } from './wal.ts';
-import type { PgHost, PgServer, PgWorld } from './world.ts';
+import { forksOf, normalized, type WalEnd } from './wal.ts';
+import type { PgServer, PgWorld } from './world.ts';
 
 /** Timeout of a hook that hangs. */
 const HOOK_MS = 30_000;
 const CHECK_WAL_MS = 20;
 const FIRST_LSN = 0x1500000;
-const DONE: JobOutcome = { kind: 'done', facts: {} };
-
-/** The environment in which one member's jobs run. */
-export interface JobPlace {
-  readonly host: PgHost;
-  readonly world: PgWorld;
-  /** Called when a server was started. */
-  started(server: PgServer): void;
-  /** Returns an unused system identifier. */
-  newSystemId(): string;
-}
-
-type JobOf<K extends Job['kind']> = Extract<Job, { kind: K }>;
 
 export async function runJob(job: Job, run: JobRun, place: JobPlace): Promise<JobOutcome> {
   const { world } = place;
@@ -63,48 +52,6 @@ async function bootstrap({ settings }: JobOf<'bootstrap'>, run: JobRun, place: J
   const started = start({ settings, follow: undefined, isStandby: false }, run, place);
   host.disk.firstPid = host.server?.id.pid;
   return started;
-}
-
-/** The upstream server, if it is reachable in both directions and accepts connections. */
-function reach(target: FollowTarget, place: JobPlace): PgServer | undefined {
-  const { world, host } = place;
-  const other = world.hosts.get(target.upstream.host);
-  if (other?.server === undefined || !other.server.process.canRun() || other.server.phase !== 'up') return undefined;
-  if (refusesLogins(other.disk)) return undefined;
-  const isOpen = world.network.isOpen(host.name, other.name) && world.network.isOpen(other.name, host.name);
-  return isOpen && !world.network.dropsLargePackets(host.name, other.name) ? other.server : undefined;
-}
-
-async function clone(job: JobOf<'clone'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
-  const { host, world } = place;
-  if (host.disk.files !== undefined || host.disk.unfinished !== undefined) return failed('data directory is not empty');
-  if (job.from === undefined) return failed('there are no backups');
-  const source = reach(job.from, place);
-  if (source === undefined) return failed('could not connect to the source');
-  begin(host, world, 'clone');
-  source.forceCheckpoint();
-  const steps = 4;
-  const lengthMs = world.chance.between(world.behavior.cloneMsMax / 4, world.behavior.cloneMsMax);
-  for (let step = 1; step <= steps; step += 1) {
-    if (!(await run.pass(lengthMs / steps))) return run.end();
-    if (reach(job.from, place) !== source) return failed('connection to the source lost');
-    run.control.progress({ text: 'copying', percent: (100 * step) / steps });
-  }
-  if (source.files.pageDamage !== undefined) {
-    source.files.pageDamage = 'failed a clone';
-    return failed('checksum verification failed');
-  }
-  const files = newFiles(source.files.systemId, source.log(), job.settings);
-  files.standbySignal = true;
-  files.control = 'in production';
-  files.backupLabel = true;
-  files.walFrom = source.log().lsn;
-  files.isIncomplete = source.files !== source.host.disk.files;
-  host.disk.files = files;
-  host.disk.lostFiles = undefined;
-  finish(host);
-  world.witness.replaced(host);
-  return DONE;
 }
 
 interface StartRequest {
@@ -293,105 +240,11 @@ function shutDownAlone(files: ClusterFiles, world: PgWorld): void {
   files.control = 'shut down';
 }
 
-async function rewind(job: JobOf<'rewind'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
-  const { host, world } = place;
-  const { files, unfinished } = host.disk;
-  if (files === undefined || unfinished !== undefined || host.server !== undefined) return failed('no stopped cluster');
-  const source = reach(job.from, place);
-  const rejection = rewindError(source, files);
-  if (source === undefined || rejection !== undefined) return failed(rejection ?? 'no source');
-  if (!isClean(files)) return failed('target server must be shut down cleanly');
-  if (!(await run.pass(world.chance.between(50, 400)))) return run.end();
-  if (!needsRewind(source.log(), files.log)) return DONE;
-  world.trace.note(host.name, () => `rewinds; discards its WAL at ${walEndToText(files.log)}`);
-  world.witness.rejoins(host);
-  world.witness.discardsWal(host, files.log);
-  begin(host, world, 'rewind');
-  world.witness.replaced(host);
-  if (!(await run.pass(world.chance.between(300, world.behavior.cloneMsMax)))) return run.end();
-  if (reach(job.from, place) !== source) return failed('connection to the source lost');
-  becomeLike(source.log(), files, job);
-  finish(host);
-  world.witness.replaced(host);
-  return DONE;
-}
-
-function rewindError(source: PgServer | undefined, files: ClusterFiles): string | undefined {
-  if (source === undefined) return 'could not connect to the source';
-  if (source.role !== 'primary') return 'source server must not be in recovery mode';
-  return source.files.systemId === files.systemId ? undefined : 'source and target clusters are from different systems';
-}
-
-function isClean({ control }: ClusterFiles): boolean {
-  return control === 'shut down' || control === 'shut down in recovery';
-}
-
-/** pg_rewind compares timeline numbers, so two branches with the same number look like one timeline. */
-function needsRewind(source: WalEnd, target: WalEnd): boolean {
-  const isOneNumber = normalized(source).branch.timeline === normalized(target).branch.timeline;
-  return !isOneNumber && !contains(source, target);
-}
-
-function becomeLike(log: WalEnd, files: ClusterFiles, job: JobOf<'rewind'>): void {
-  files.log = log;
-  files.checkpoint = log;
-  files.minRecoveryEnd = log;
-  files.settings = job.settings;
-  files.follow = undefined;
-  files.standbySignal = true;
-  files.control = 'in archive recovery';
-  files.slots.clear();
-}
-
 async function checkpoint(_job: JobOf<'checkpoint'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
   const { server } = place.host;
   if (server?.phase !== 'up') return failed('the server does not accept connections');
   if (!(await run.pass(server.forceCheckpoint()))) return run.end();
   return DONE;
-}
-
-/** How long an operator takes to review a held divergence. */
-const LOOK_AT_HELD_MS = 20_000;
-
-async function recordDivergence(
-  job: JobOf<'recordDivergence'>,
-  run: JobRun,
-  { host, world, ...place }: JobPlace,
-): Promise<JobOutcome> {
-  const { files, unfinished } = host.disk;
-  if (files === undefined || unfinished !== undefined || host.server !== undefined) return failed('no stopped cluster');
-  const source = reach(job.from, { host, world, ...place });
-  if (source === undefined) return failed('could not connect to the leader');
-  if (!(await run.pass(world.chance.between(20, 300)))) return run.end();
-  const { id, verdict, isHeld } = noteOf(files.log, source.log(), job, { host, world, ...place });
-  return { kind: 'done', facts: { recorded: { id, verdict, isHeld } } };
-}
-
-/** Returns the existing record if this WAL position was recorded before. */
-function noteOf(at: WalEnd, leader: WalEnd, job: JobOf<'recordDivergence'>, { host, world }: JobPlace): DivergenceNote {
-  const { records, isTight } = host.disk;
-  const before = records.find((each) => each.end.branch === at.branch && each.end.lsn === at.lsn);
-  if (before !== undefined) return before;
-  // A former primary on the leader's timeline number has diverged if the leader's WAL lacks its last record.
-  const isUnknown = host.disk.files?.control === 'shut down' && !contains(leader, at);
-  const verdict = needsRewind(leader, at) || isUnknown ? 'diverged' : 'none';
-  const isHeld = verdict === 'diverged' && (job.protect === true || (isTight && job.hold));
-  if (isHeld && job.protect === true) world.witness.protectsWal(host);
-  const note: DivergenceNote = { id: `${records.length + 1}`, end: at, verdict, isHeld };
-  records.push(note);
-  if (isHeld) world.agenda.after(world.chance.between(0, LOOK_AT_HELD_MS), () => (note.isHeld = false));
-  return note;
-}
-
-/** Until `finish`, the data directory holds neither the old data nor the new. */
-function begin({ disk }: PgHost, { behavior }: PgWorld, work: 'clone' | 'rewind'): void {
-  disk.isTorn = disk.files !== undefined;
-  if (behavior.marksWork) disk.unfinished = work;
-}
-
-function finish({ disk }: PgHost): void {
-  disk.isTorn = false;
-  disk.unfinished = undefined;
 }
 
 async function copySlots(job: JobOf<'copySlots'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
@@ -404,19 +257,6 @@ async function copySlots(job: JobOf<'copySlots'>, run: JobRun, place: JobPlace):
   const { files } = place.host.disk;
   for (const { name, copy } of copies) if (typeof copy !== 'string') files?.slots.set(name, copy);
   return start({ settings: job.settings, follow: job.follow, isStandby: true }, run, place);
-}
-
-async function setAside(_job: JobOf<'setAside'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
-  const { host, world } = place;
-  if (host.server !== undefined) return failed('the server is running');
-  if (!(await run.pass(world.chance.between(5, 50)))) return run.end();
-  const { files, isTorn } = host.disk;
-  if (files !== undefined) world.trace.note(host.name, () => `moves its data aside at ${walEndToText(files.log)}`);
-  if (files !== undefined && !isTorn) world.witness.discardsWal(host, files.log);
-  host.disk.files = undefined;
-  finish(host);
-  world.witness.replaced(host);
-  return DONE;
 }
 
 type Perform<K extends Job['kind']> = (job: JobOf<K>, run: JobRun, place: JobPlace) => Promise<JobOutcome>;

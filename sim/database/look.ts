@@ -13,6 +13,7 @@ import type {
 import { seen, type Seen, unknown } from '../../src/core/model/seen.ts';
 import type { ClusterFiles } from './disk.ts';
 import { healthOf } from './disk-fault.ts';
+import { reportedLoss } from './lost-files.ts';
 import { priorityOf } from './sync-names.ts';
 import { isInUse } from './slots.ts';
 import { positionOf } from './wal.ts';
@@ -42,7 +43,7 @@ export function lookAt(host: PgHost): LocalPostgres {
     loginRefused: undefined,
     health: healthOf(host, host.machine.agenda.nowMs),
     trouble: troubleOfFiles(disk.files) ?? troubleOf(server),
-    ...(disk.lostFiles && { lostFiles: disk.lostFiles }),
+    lostFiles: reportedLoss(host),
     pauseNoted: disk.pauseNoted,
     ...(disk.files?.isAhead === true && { isAheadOfPrimary: true }),
     ...(host.collations && { fitness: host.collations.fitness() }),

@@ -50,6 +50,7 @@ export class Server implements PgServer {
   isByHand = false;
   hasLongRecovery = false;
   garblesFrom: WalEnd | undefined;
+  hasLostDatabase = false;
   /** Replay is working through a backlog until `untilMs`. */
   private backlog: { readonly from: WalEnd; readonly sinceMs: number; readonly untilMs: number } | undefined;
   private replayedBefore: WalEnd;

@@ -60,6 +60,8 @@ export interface PgServer {
   readonly hasBacklog: boolean;
   /** Its WAL files were replaced at this position, so a standby that streams across it receives garbage. */
   garblesFrom: WalEnd | undefined;
+  /** The directory of a database was deleted while it ran as the primary. */
+  hasLostDatabase: boolean;
   log(): WalEnd;
   replayed(): WalEnd;
   onChange(changed: (what: string) => void): void;
@@ -136,6 +138,8 @@ export interface Witness {
   startedTorn(host: PgHost): void;
   /** A server was started on a directory that its agent knows to have lost files. */
   startedWithoutFiles(host: PgHost): void;
+  /** A clone or a rewind begins. */
+  copies(source: PgServer, host: PgHost): void;
   /** The agent shuts down a server. */
   stops(server: PgServer): void;
   /** A data directory is rewound, or streams from a primary. */

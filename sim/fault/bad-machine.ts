@@ -9,7 +9,7 @@ import { BAD_MACHINE_FAULTS, type LastingFault, MACHINE_FAULTS } from './kinds.t
 import { ignore, type Scene, strikeForGood } from './lasting-faults.ts';
 import { onceHealthy } from './shared-faults.ts';
 
-/** This seed and all later ones have a bad machine. */
+/** The seeds from this one up to those with an incident have a bad machine. */
 export const FIRST_SEED_WITH_BAD_MACHINE = 2_000_000;
 
 const ALL_FAULTS: readonly LastingFault[] = [...MACHINE_FAULTS, ...BAD_MACHINE_FAULTS];
@@ -19,7 +19,7 @@ const BACKLOG_BYTES = 100 * 2 ** 20;
 /** The backlog and planned work begin within this time before the first fault. */
 const LEAD_MS = 2_000;
 /** The cluster must be healthy for this long first, so that /sync has settled. */
-const SETTLE_MS = 10_000;
+export const SETTLE_MS = 10_000;
 
 interface Circumstances {
   readonly backlogMs: number;
@@ -50,7 +50,7 @@ export function withBadMachine(options: Options, badMachine: BadMachine = {}): O
   };
 }
 
-function memberIn(cluster: Cluster, role: NonNullable<BadMachine['role']>): SimMember | undefined {
+export function memberIn(cluster: Cluster, role: NonNullable<BadMachine['role']>): SimMember | undefined {
   const leader = cluster.leader();
   const voter = cluster.members.find(({ name }) => name === cluster.ledger.sync.voters[0]);
   return { primary: leader, voter, spare: cluster.members.find((each) => each !== leader && each !== voter) }[role];

@@ -1,4 +1,4 @@
-// The faults of a bad machine. None of them is ever undone.
+// The faults of a bad machine. Those that an operator can take back return a function that does so.
 import type { Cluster } from '../cluster/cluster.ts';
 import type { SimMember } from '../cluster/member.ts';
 import type { ClusterFiles, Defect } from '../database/disk.ts';
@@ -7,7 +7,7 @@ import type { PgServer } from '../database/world.ts';
 import type { Chance } from '../time/chance.ts';
 import { damage } from './damaged-wal.ts';
 import { type BAD_MACHINE_FAULTS, type LastingFault, MACHINE_FAULTS } from './kinds.ts';
-import { strike } from './strike.ts';
+import { strike, type Undo } from './strike.ts';
 
 const FOREVER_MS = 24 * 3_600_000;
 const SLOW_LINK_MS = 400;
@@ -21,7 +21,7 @@ export interface Scene {
   readonly victim: SimMember;
 }
 
-type Strike = (scene: Scene) => void;
+type Strike = (scene: Scene) => Undo | void;
 
 function crashBackend({ victim }: Scene): void {
   const { server } = victim.host;
@@ -54,26 +54,52 @@ function withFiles(change: (files: ClusterFiles) => void): Strike {
 }
 
 function withDefect(defect: Defect): Strike {
-  return ({ victim }) => void victim.host.disk.defects.add(defect);
+  return ({ victim: { host } }) => {
+    host.disk.defects.add(defect);
+    return () => {
+      host.disk.defects.delete(defect);
+      if (host.server !== undefined) host.server.rejection = undefined;
+    };
+  };
 }
 
 function failSessions(kind: Rejection['kind']): Strike {
   return ({ chance, victim: { host, machine } }) => {
-    if (host.server !== undefined)
-      host.server.rejection = { kind, isTotal: chance.happens(0.5), sinceMs: machine.bootMs() };
+    const { server } = host;
+    if (server === undefined) return undefined;
+    server.rejection = { kind, isTotal: chance.happens(0.5), sinceMs: machine.bootMs() };
+    return () => void (server.rejection = undefined);
   };
 }
 
-/** The server keeps the files that it has open, and the directory gets what `left` returns. */
+/** A server would start on what is left, and report no error. After a start, the old directory can no longer be put back. */
+function deleteDatabase({ cluster, victim: { host } }: Scene): Undo {
+  const { server } = host;
+  if (server === undefined) return undefined;
+  const { files, startedAtMs } = server;
+  files.lacksDatabase ??= 'unnoticed';
+  server.hasLostDatabase = server.role === 'primary';
+  cluster.checker.replaced(host);
+  return () => {
+    if ((host.server?.startedAtMs ?? startedAtMs) === startedAtMs) files.lacksDatabase = undefined;
+  };
+}
+
+/** The server keeps the files that it has open, and the directory gets what `left` returns. The undo needs that to be still there. */
 function changeFiles(
   { cluster, victim: { host } }: Scene,
   left: (files: ClusterFiles) => ClusterFiles | undefined,
-): void {
-  const { files } = host.disk;
-  if (files === undefined || host.server === undefined) return;
-  host.disk.files = left(files);
+): Undo {
+  const { disk } = host;
+  const { files } = disk;
+  if (files === undefined || host.server === undefined) return undefined;
+  const changed = left(files);
+  disk.files = changed;
   host.server.noteFileChange();
   cluster.checker.replaced(host);
+  return () => {
+    if (disk.files === changed && disk.unfinished === undefined) disk.files = files;
+  };
 }
 
 /** The current WAL segment is gone. New backends of a primary create it again, while its WAL senders still read the old file. */
@@ -82,12 +108,12 @@ function garble(server: PgServer | undefined): void {
 }
 
 /** An older base backup without its WAL is unpacked. */
-function replaceFiles(scene: Scene): void {
+function replaceFiles(scene: Scene): Undo {
   const { server } = scene.victim.host;
   garble(server);
   // A busy primary commits before its agent can react.
   if (scene.chance.happens(0.5)) server?.commit(COMMIT_BYTES, ignore, ignore);
-  changeFiles(scene, (files) => ({
+  return changeFiles(scene, (files) => ({
     ...files,
     log: files.checkpoint,
     backupLabel: true,
@@ -124,9 +150,11 @@ const STRIKES: Readonly<Record<(typeof BAD_MACHINE_FAULTS)[number], Strike>> = {
   'shared-memory-lost': failSessions('sharedMemory'),
   'catalog-damaged': failSessions('sharedCatalog'),
   'files-deleted': (scene) =>
-    changeFiles(scene, (files) => (scene.chance.happens(0.5) ? undefined : { ...files, isIncomplete: true })),
-  // A server would start on what is left, and report no error.
-  'database-deleted': (scene) => changeFiles(scene, (files) => ({ ...files, lacksDatabase: true })),
+    changeFiles(scene, (files) => {
+      const draw = scene.chance.next();
+      return draw < 0.25 ? undefined : { ...files, isIncomplete: true, wasRenamed: draw > 0.5 };
+    }),
+  'database-deleted': deleteDatabase,
   'files-replaced': replaceFiles,
   unreadable: withDefect('unreadable'),
   'start-fails': withDefect('start-fails'),
@@ -139,7 +167,6 @@ function isMachineFault(fault: LastingFault): fault is (typeof MACHINE_FAULTS)[n
   return MACHINE_FAULTS.some((each) => each === fault);
 }
 
-export function strikeForGood(fault: LastingFault, scene: Scene): void {
-  if (isMachineFault(fault)) strike(fault, scene);
-  else STRIKES[fault](scene);
+export function strikeForGood(fault: LastingFault, scene: Scene): Undo {
+  return isMachineFault(fault) ? strike(fault, scene) : (STRIKES[fault](scene) ?? undefined);
 }

@@ -1,7 +1,7 @@
-import type { Member } from '../../src/core/model/cluster.ts';
 import type { Observation } from '../../src/core/model/observation.ts';
 import { withBadMachine } from '../fault/bad-machine.ts';
 import type { BadMachine, Options } from '../options.ts';
+import { withMembers, withoutReports, withPostgres } from './altered-observation.ts';
 import type { Decide, Mutant } from './mutant.ts';
 
 /** The default settings, on which nothing else would rescue the cluster in time. */
@@ -22,28 +22,6 @@ function mutant(
     options: scenario(badMachine),
     decide: (decide) => (seen, memory) => decide(...alter(seen, memory)),
   };
-}
-
-function withPostgres(seen: Observation, change: Partial<Observation['postgres']>): Observation {
-  return { ...seen, postgres: { ...seen.postgres, ...change } };
-}
-
-function withMembers(seen: Observation, change: (member: Member) => Member): Observation {
-  const { cluster } = seen;
-  if (cluster.kind !== 'seen') return seen;
-  const members = cluster.value.members.map((member) => change(member));
-  return { ...seen, cluster: { ...cluster, value: { ...cluster.value, members } } };
-}
-
-function withoutReports(
-  seen: Observation,
-  ...fields: readonly ('concerns' | 'healing' | 'refusedLogins')[]
-): Observation {
-  const erased = Object.fromEntries(fields.map((field) => [field, undefined]));
-  return withMembers(seen, ({ data, ...member }) => ({
-    ...member,
-    data: data.kornak === undefined ? data : { ...data, kornak: { ...data.kornak, ...erased } },
-  }));
 }
 
 function withoutVoters(seen: Observation): Observation {

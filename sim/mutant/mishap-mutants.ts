@@ -1,6 +1,7 @@
 import type { Observation } from '../../src/core/model/observation.ts';
 import { withOnlyMishap } from '../fault/mishaps.ts';
 import type { Mishap } from '../options.ts';
+import { withoutReports } from './altered-observation.ts';
 import type { Decide, Mutant } from './mutant.ts';
 
 function mutant(
@@ -33,6 +34,13 @@ function withPlainFailure(seen: Observation): Observation {
     : seen;
 }
 
+function withUnreachedSource(seen: Observation): Observation {
+  const { ended } = seen;
+  return ended?.job.kind === 'rewind' && ended.outcome.kind === 'failed'
+    ? { ...seen, ended: { ...ended, outcome: { kind: 'failed', why: ended.outcome.why, wasUnreached: true } } }
+    : seen;
+}
+
 export const MISHAP_MUTANTS: readonly Mutant[] = [
   mutant(
     'switch-counts-as-lag',
@@ -51,6 +59,18 @@ export const MISHAP_MUTANTS: readonly Mutant[] = [
     'the clone after a rewind that keeps failing to start',
     'blocked-rewind',
     (seen, memory) => [seen, { ...memory, unstartedRewinds: 0 }],
+  ),
+  mutant(
+    'rewind-without-checksums-retried',
+    'the clone of a member that lacks the checksums of its leader',
+    'checksums-differ',
+    (seen, memory) => [withUnreachedSource(seen), memory],
+  ),
+  mutant(
+    'storm-chases-primary',
+    "the members' report of a handover for a machine that fails every new session",
+    'connection-storm',
+    (seen, memory) => [withoutReports(seen, 'handedOver'), memory],
   ),
   mutant(
     'ahead-standby-repaired',

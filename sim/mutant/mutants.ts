@@ -53,6 +53,7 @@ import { PLANNED_WORK_MUTANTS } from './planned-work-mutants.ts';
 import { SHARED_FAULT_MUTANTS } from './shared-fault-mutants.ts';
 import { PROGRESS_MUTANTS } from './progress-mutants.ts';
 import { MACHINE_PAUSE_MUTANTS } from './machine-pause-mutants.ts';
+import { INCIDENT_MUTANTS } from './incident-mutants.ts';
 import { MISHAP_MUTANTS } from './mishap-mutants.ts';
 
 /** Each mutant removes one safety mechanism. */
@@ -121,6 +122,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SHARED_FAULT_MUTANTS,
   ...MISHAP_MUTANTS,
   ...BAD_MACHINE_MUTANTS,
+  ...INCIDENT_MUTANTS,
   ...MACHINE_PAUSE_MUTANTS,
   ...PROGRESS_MUTANTS,
   quorumLoweredFirst,

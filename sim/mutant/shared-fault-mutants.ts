@@ -35,6 +35,14 @@ function withoutVoters(observation: Observation): Observation {
   return { ...observation, cluster: { ...cluster, value: { ...cluster.value, sync } } };
 }
 
+function withoutStrictMode(observation: Observation): Observation {
+  const { cluster } = observation;
+  if (cluster.kind !== 'seen') return observation;
+  const { config } = cluster.value;
+  const value = config.value && { ...config.value, synchronousModeStrict: false };
+  return { ...observation, cluster: { ...cluster, value: { ...cluster.value, config: { ...config, value } } } };
+}
+
 function withServer(observation: Observation, change: Partial<ServerHealth>): Observation {
   const { postgres } = observation;
   const server = { ...postgres.health.server, ...change };
@@ -91,6 +99,19 @@ export const SHARED_FAULT_MUTANTS: readonly Mutant[] = [
     'the lease of a primary that answers with errors',
     'migration-fails-agent',
     (seen) => withServer(seen, { rejects: false }),
+  ),
+  mutant(
+    'failing-machine-kept',
+    'the handover by a primary whose machine fails every new session',
+    'own-machine',
+    (seen) => withServer(seen, { fault: undefined }),
+  ),
+  mutant('failing-machine-unchecked', 'the check of its successor', 'all-machines', withoutChecks),
+  mutant(
+    'failing-machine-leaves-no-standby',
+    "that successor's need for a standby in strict mode",
+    'machine-of-strict-pair',
+    (seen) => (seen.postgres.health.server.fault === undefined ? seen : withoutStrictMode(seen)),
   ),
   mutant('check-never-passed', "the standby's answer to a check", 'own-locks', (seen) =>
     withServer(seen, { freeAtLsn: undefined }),
