@@ -101,6 +101,11 @@ export const DUMP_ERRORS = {
     message: '{what} may or may not have been restored: {detail}',
     hint: 'look at it with "kornakctl psql" before you use it or repeat the command; it has either all of the restored data or none',
   }),
+  notExcludable: defineError({
+    code: 'KN0325',
+    message: 'cannot exclude {name}: {reason}',
+    hint: "no database or table was changed; write the name as in 'table public.logs' or 'trigger hook on public.people'",
+  }),
   notReplaceable: defineError({
     code: 'KN0320',
     message: 'cannot replace database "{database}": {reason}',

@@ -3,13 +3,14 @@ import { shellCommand } from '../../system/shell-quote.ts';
 import { roleNamed } from '../admin/roles/catalog.ts';
 import { except } from '../import/load/archive.ts';
 import type { Load } from '../import/load/run.ts';
+import { psql } from '../import/load/statements.ts';
 import { loadSettings, UNUSED_DATABASE } from '../import/staging/staging.ts';
 import type { Client, LoadTarget } from '../import/target.ts';
 import type { Access, Restore } from './access.ts';
 import { JOBS, loadArchive, type Loaded, type OpenDump } from './load.ts';
 import { isOfLookup } from './old-lookup.ts';
 import { SCHEDULER_OBJECTS, schedulerEntries, scriptFilter } from './scheduler.ts';
-import { psql, runScript, runTransaction, textOf } from './script.ts';
+import { runScript, runTransaction, textOf } from './script.ts';
 import { type CarriedSettings, copySettings } from './settings.ts';
 import type { Task, Tools } from './tools.ts';
 

@@ -44,6 +44,7 @@ const restore = subcommand('restore [cluster]', {
     '--roles': "first create the dump's missing roles; those that were dropped from this cluster cannot log in",
     '--revive <role>': repeated('with --roles: give this dropped role its login, old password and memberships back'),
     '--allow-administered': 'also give rights to roles that another user administers',
+    '--exclude-object <name>': repeated('leave out this object, such as "trigger hook on public.people"'),
     ...DRY_RUN,
     '-m, --member <name>': 'member that can read the dump or the file',
     // Other commands with --force have no -f, but this one was released with it.

@@ -1,16 +1,27 @@
 // Loads a dump with the steps of an import. An import asks its source about settings, functions and views; here, the dump must say.
 import { storeSettings, readSessionSettings } from '../import/adapt/settings.ts';
 import { ifAny } from '../import/lists.ts';
-import { type Archive, readArchive } from '../import/load/archive.ts';
+import { type Archive, except, readArchive } from '../import/load/archive.ts';
+import { inLevels } from '../import/load/named-objects.ts';
 import { type Load, restoreInParallel } from '../import/load/run.ts';
-import { type FixedPath, fixPaths, readFixedPaths, readLoadPaths, resetStatement } from '../import/load/search-path.ts';
+import {
+  type FixedPath,
+  fixPaths,
+  pathNotes,
+  readFixedPaths,
+  readLoadPaths,
+  resetStatement,
+  RESTRICTS_REFRESH_SINCE,
+} from '../import/load/search-path.ts';
 import { completeTables, createTables } from '../import/load/steps.ts';
 import type { Unfinished } from '../import/load/unfinished.ts';
 import { refreshViews } from '../import/load/views.ts';
 import { asSuperuser, type LoadTarget } from '../import/target.ts';
 import type { Query } from '../feature.ts';
 import { selectRow } from '../query.ts';
-import { inLevels } from './named-objects.ts';
+import { dropChecks } from './exclusions/checks.ts';
+import { type Exclusions, exclusionsOf } from './exclusions/choose.ts';
+import { usageError } from './request.ts';
 import { viewsIn } from './script.ts';
 import { type CarriedSettings, type DumpedSettings, dumpedSettings, functionPath } from './settings.ts';
 import type { Source } from './source.ts';
@@ -18,6 +29,8 @@ import type { Source } from './source.ts';
 /** A plain script has no entries. */
 export interface OpenDump extends Archive {
   readonly settings: DumpedSettings;
+  /** `entries` lacks what is excluded. */
+  readonly exclusions: Exclusions;
   /** This server's defaults, and its major version. */
   readonly server: { readonly searchPath: string; readonly monetary: string; readonly version: number };
 }
@@ -47,8 +60,15 @@ const FILTERED_VIEWS = `with recursive reads(view, relation, reader) as (
   select distinct view::regclass::text as name from reads join pg_class c on c.oid = relation join pg_roles r on r.oid = reader
   where relrowsecurity and not (rolsuper or rolbypassrls) and (relforcerowsecurity or not pg_has_role(reader, relowner, 'usage')) order by 1`;
 
-export async function openDump(target: LoadTarget, { format, path, stored }: Source): Promise<OpenDump> {
-  const entries = format === 'custom' ? (await readArchive(target, path)).entries : [];
+export async function openDump(
+  target: LoadTarget,
+  { format, path, stored }: Source,
+  excluded: readonly string[] = [],
+): Promise<OpenDump> {
+  if (format !== 'custom' && excluded.length > 0)
+    throw usageError('--exclude-object needs a dump in the custom format; remove the object from the SQL file instead');
+  const all = format === 'custom' ? (await readArchive(target, path)).entries : [];
+  const exclusions = exclusionsOf(all, excluded);
   // What the superuser or its database has set for itself says nothing about other sessions.
   const session = (await readSessionSettings(target, target.place)).filter(
     ({ source }) => !/user|database/.test(source),
@@ -62,11 +82,15 @@ export async function openDump(target: LoadTarget, { format, path, stored }: Sou
     monetary: valueOf('lc_monetary') ?? 'C',
     version,
   };
-  return { path, entries, server, settings: dumpedSettings(entries, stored?.roles ?? '', server.searchPath) };
+  const settings = dumpedSettings(all, stored?.roles ?? '', server.searchPath);
+  return { path, entries: except(all, exclusions.entries), exclusions, server, settings };
 }
 
 /** Creates all that comes before the rows. Returns the functions that got a search path, which are all that could need one. */
-export async function prepareForRows(load: Load, { settings, entries }: OpenDump): Promise<readonly FixedPath[]> {
+export async function prepareForRows(
+  load: Load,
+  { settings, entries, exclusions }: OpenDump,
+): Promise<readonly FixedPath[]> {
   const { target, database } = load;
   let fixed: readonly FixedPath[] = [];
   await createTables(load, {
@@ -81,6 +105,7 @@ export async function prepareForRows(load: Load, { settings, entries }: OpenDump
       fixed = [...fixed, ...found];
     },
   });
+  await dropChecks(load, exclusions.checks);
   return fixed;
 }
 
@@ -95,24 +120,22 @@ export async function loadArchive(load: Load, dump: OpenDump, settings: CarriedS
     await fixPaths(target, database, fixed, resetStatement);
     fixed = await asSuperuser(
       target,
-      (query) => readFixedPaths(query, functionPath(dump.settings), dump.server.version),
+      (query) =>
+        readFixedPaths(query, functionPath(dump.settings), {
+          writes: false,
+          refreshes: dump.server.version >= RESTRICTS_REFRESH_SINCE,
+        }),
       database,
     );
     await fixPaths(target, database, fixed);
   });
-  const names = fixed.map(({ name }) => name).join(', ');
-  const aboutPaths =
-    names === ''
-      ? []
-      : [`these functions got a fixed search_path, because PostgreSQL also runs them without the session's: ${names}`];
   const views = entries.flatMap(({ type, sql }) => (type === 'MATERIALIZED VIEW DATA' ? viewsIn(sql) : []));
-  return { views, unfinished, notes: [...aboutPaths, ...settings.notes, ...refused] };
+  return { views, unfinished, notes: [...pathNotes(fixed), ...settings.notes, ...refused] };
 }
 
 /** Run it once the views have their final owners, and those have their rights. */
 export async function fillViews(here: Query, { settings }: OpenDump, loaded: Loaded): Promise<Outcome> {
   const unfilled = await refreshViews(here, loaded.views, settings.searchPath.join(', '));
-  await here('SET search_path = pg_catalog');
   const filtered = ifAny(
     (await here(FILTERED_VIEWS)).map(({ name }) => String(name)),
     (names) =>

@@ -11,14 +11,15 @@ import { actAs, hasOtherRights, requireOwnership } from '../admin/roles/ownershi
 import { shareOwner } from '../admin/roles/plan-owner.ts';
 import type { Query } from '../feature.ts';
 import { ifAny } from '../import/lists.ts';
-import { except, readScript, withDependents } from '../import/load/archive.ts';
+import { readScript } from '../import/load/archive.ts';
+import { psql } from '../import/load/statements.ts';
 import { localeText } from '../import/review.ts';
 import { OMITTED_EXTENSION } from '../import/source/providers.ts';
 import { type Extension, extensionOf, LOCALE_OPTIONS } from '../import/source/survey.ts';
 import { refuseAdministered, rolesOf } from '../import/staging/administered.ts';
 import { type Destination, readDestination } from '../import/staging/destination.ts';
 import { renameStaging, tidyAfterRename } from '../import/staging/rename.ts';
-import { OMITTED_TYPES, omittedEntries, selectEntries } from '../import/staging/selection.ts';
+import { OMITTED_TYPES } from '../import/staging/selection.ts';
 import {
   asOwner,
   completeLoad,
@@ -33,24 +34,19 @@ import { asSuperuser, clientOf, forCleanUp } from '../import/target.ts';
 import { errorText, selectRow } from '../query.ts';
 import type { Job } from './as-dumped.ts';
 import { committing } from './commit.ts';
-import { fillViews, JOBS, loadArchive, type Loaded, type Restored } from './load.ts';
+import { fillViews, JOBS, type Restored } from './load.ts';
 import { closeReplaced, dropReplaced, isReplacing, keepRights, markStatements } from './refresh.ts';
 import { replaceInPolicies } from './replace-role.ts';
 import { unquoted, usageError } from './request.ts';
 import { NAME } from './roles.ts';
 import { scriptFilter } from './scheduler.ts';
-import { awk, psql, runScript, textOf } from './script.ts';
-import { stagingSettings } from './settings.ts';
+import { awk, runScript, textOf } from './script.ts';
+import { type LoadedPart, loadSelection } from './staging-load.ts';
 import { WARNING_PREFIX } from './status.ts';
 import { coOwnersOf } from './succession.ts';
 import { countRows } from './table/parts.ts';
 import { keepsUsers, keptUsersNotes } from './users.ts';
 
-interface LoadedPart extends Loaded {
-  readonly omitted: readonly string[];
-}
-
-const OF_VIEW = /^(MATERIALIZED VIEW DATA|INDEX|COMMENT|STATISTICS) /;
 const EXTENSION = new RegExp(`^CREATE EXTENSION IF NOT EXISTS ${NAME} WITH SCHEMA ${NAME};`, 'gm');
 const OMITTED = `^-- Name: (.*); Type: (${OMITTED_TYPES})[A-Z ]*;`;
 const SKIPPED = `; Type: (ACL|DEFAULT ACL|EXTENSION|SECURITY LABEL);|^-- Name: (EXTENSION|${OMITTED_TYPES}) .*; Type: COMMENT;`;
@@ -217,25 +213,6 @@ async function scan({
       ...objects.map(([, name, type]) => `${type} ${name}`),
     ],
   };
-}
-
-/** Views of something that is left out go too, with their indexes. Unlike an import, a restore has no option that excludes them. */
-async function loadSelection({ target, dump, source }: Job, loader: Loader): Promise<LoadedPart> {
-  const { path, entries, settings, server } = dump;
-  const absent = [
-    ...omittedEntries(entries),
-    ...entries.filter(({ type, name }) => type === 'EXTENSION' && OMITTED_EXTENSION.test(name)),
-  ];
-  const readers = except(
-    withDependents(entries, absent, ({ type }) => type.endsWith('VIEW')),
-    absent,
-  );
-  const views = withDependents(entries, readers, ({ text }) => OF_VIEW.test(text));
-  const selection = await selectEntries(target, { path, entries: except(entries, views) }, loader, JOBS);
-  const client = clientOf(loader.place, settings.monetary ?? (source.stored && server.monetary));
-  const names = readers.map(({ type, schema, name }) => `${type} ${schema} ${name}`);
-  const loaded = await loadArchive({ ...selection, client }, dump, stagingSettings(settings, server.searchPath));
-  return { ...loaded, omitted: [...selection.omitted, ...names] };
 }
 
 async function loadScript({ target, source }: Job, loader: Loader): Promise<LoadedPart> {

@@ -24,6 +24,7 @@ const RESTORE_FIELDS = z.strictObject({
   /** With `roles`: the dropped roles that return with their logins, passwords and memberships. */
   revive: z.array(TEXT).optional(),
   allow_administered: z.boolean().optional(),
+  exclude_objects: z.array(TEXT).optional(),
 });
 
 export type DumpRestoreRequest = Readonly<z.infer<typeof RESTORE_FIELDS>>;

@@ -8,6 +8,7 @@ import { readCatalog, roleNamed } from '../admin/roles/catalog.ts';
 import { usersOf } from '../admin/roles/change.ts';
 import type { Query } from '../feature.ts';
 import { ifAny } from '../import/lists.ts';
+import { fixPaths, readViewPaths, resetStatement } from '../import/load/search-path.ts';
 import { assertFinished } from '../import/load/unfinished.ts';
 import { extensionOf } from '../import/source/survey.ts';
 import { admitPgbouncer, dropSubscriptions, hasPgbouncer } from '../import/staging/staging.ts';
@@ -24,6 +25,7 @@ import {
 } from './access.ts';
 import { type Job, loadScheduler, loadScratch, scratchLoad, settingsOf } from './as-dumped.ts';
 import { committing } from './commit.ts';
+import { withExclusionHint } from './exclusions/hint.ts';
 import { fillViews, loadArchive, type Loaded, openDump, type Outcome, type Restored } from './load.ts';
 import { grantLostPrivileges } from './lost-privileges.ts';
 import { restoredName } from './names.ts';
@@ -34,6 +36,7 @@ import { type DumpRestoreRequest, withPlainName } from './request.ts';
 import { releaseOutcome } from './returned-roles.ts';
 import { schedulerEntries } from './scheduler.ts';
 import { createScratch, dropScratches, newScratchName } from './scratch.ts';
+import { functionPath } from './settings.ts';
 import { sourceOf } from './source.ts';
 import { type DumpRestored, WARNING_PREFIX } from './status.ts';
 import { countRows, type Relation } from './table/parts.ts';
@@ -92,9 +95,13 @@ async function restoreData(context: Context, request: DumpRestoreRequest, task: 
       });
       created = roles.names;
       const job = { ...restore, tools, task, scratch, database, access, createdRoles: roles.names };
-      const loaded = await tools.asTarget(async (target) =>
-        load({ ...job, target, dump: await openDump(target, source), limitedRoles: await limitedRoles(job) }),
-      );
+      const loaded = await tools.asTarget(async (target) => {
+        const dump = await openDump(target, source, request.exclude_objects);
+        const restored = await load({ ...job, target, dump, limitedRoles: await limitedRoles(job) }).catch(
+          (error: unknown) => Promise.reject(withExclusionHint(error, dump.entries, table)),
+        );
+        return { ...restored, notes: [...dump.exclusions.notes, ...restored.notes] };
+      });
       const kept = releaseOutcome(created, await dropScratches(context, tools, scratch, created));
       const result = { source: request.dump ?? source.path, database, table: null, created_roles: kept.names };
       return { ...result, ...loaded, notes: [...roles.notes, ...kept.notes, ...loaded.notes] };
@@ -143,8 +150,15 @@ async function completeViews(job: Job, loaded: Loaded): Promise<Outcome> {
     await query(`${SESSION}; RESET track_activities`);
     return fillViews(query, job.dump, { ...loaded, notes: [...notes, ...loaded.notes] });
   };
-  // REFRESH and ANALYZE run the dump's functions as the view's owner, who cannot return to the session's role.
-  return asSuperuser(job.target, fill, scratch);
+  const paths = await asSuperuser(
+    job.target,
+    (query) => readViewPaths(query, functionPath(job.dump.settings)),
+    scratch,
+  );
+  await fixPaths(job.target, scratch, paths);
+  const outcome = await asSuperuser(job.target, fill, scratch);
+  await fixPaths(job.target, scratch, paths, resetStatement);
+  return outcome;
 }
 
 function newScratch({ tools, scratch, access, source }: Job): Promise<void> {

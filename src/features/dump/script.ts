@@ -1,12 +1,12 @@
 // Runs a dump in plain SQL. It has no table of contents, so it runs in its own order, and stops at the first error.
 import { readScript } from '../import/load/archive.ts';
+import { psql } from '../import/load/statements.ts';
 import { type Client, type Command, type LoadTarget, runPipeline } from '../import/target.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import type { DumpFile } from './dump-file.ts';
 import { LOOKUP_OBJECTS } from './old-lookup.ts';
 import { SCHEDULER_OBJECTS, scriptFilter } from './scheduler.ts';
 
-const PSQL = ['--no-psqlrc', '--quiet', '--set=ON_ERROR_STOP=1', '--output=/dev/null'];
 const REFRESH = /^REFRESH MATERIALIZED VIEW ((?:"[^"]*"|[^";])+);/gm;
 
 /** Marks the statements with which pg_dump fills materialized views. */
@@ -27,10 +27,6 @@ export function awk(program: string): Command {
 
 export function textOf({ path }: DumpFile): Command {
   return { words: ['gzip', '--decompress', '--stdout', '--force', path] };
-}
-
-export function psql(target: LoadTarget, client: Client, ...args: readonly string[]): Command {
-  return { words: [target.program('psql'), ...PSQL, ...args, '--file=-'], client };
 }
 
 /** Passes the script to `commands`, without pg_cron and PgBouncer's lookup function. Returns the materialized views, which it leaves empty. */
@@ -61,6 +57,6 @@ export function runTransaction(target: LoadTarget, client: Client, writers: read
     target,
     'psql',
     { words: ['bash', '--norc', '-o', 'pipefail', '-c', script] },
-    psql(target, client),
+    psql(target, client, '--echo-errors'),
   );
 }

@@ -9,7 +9,7 @@ import { SqlFailure } from '../../postgres/access/base/sql-failure.ts';
 import { allEnded } from '../../system/all-ended.ts';
 import type { SystemAccount } from '../../system/as-account.ts';
 import { atMost, type Deadline, deadlineIn } from '../../system/deadline.ts';
-import { programFailure } from '../../system/run-program.ts';
+import { programFailure, type ProgramResult } from '../../system/run-program.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import { QUIET } from '../admin/roles/change.ts';
 import type { FeatureContext, Query } from '../feature.ts';
@@ -134,6 +134,17 @@ export interface Command {
   readonly client?: Client;
 }
 
+export class PipelineFailure extends Error {
+  /** The statement that has failed, if psql ran with --echo-errors. The message leaves it out. */
+  readonly statement: string | undefined;
+
+  constructor(what: string, result: ProgramResult) {
+    const [stderr = '', statement] = result.stderr.split(/^psql:.* STATEMENT: {2}/m);
+    super(programFailure(what, { ...result, stderr }));
+    this.statement = statement?.replace(/;\n[^]*/, ';');
+  }
+}
+
 /** Runs programs as a pipeline, and returns its output. They end with this process, and get their passwords in the environment. */
 export async function runPipeline(target: LoadTarget, what: string, ...commands: readonly Command[]): Promise<string> {
   const env: NodeJS.ProcessEnv = { LC_ALL: 'C' };
@@ -155,7 +166,7 @@ export async function runPipeline(target: LoadTarget, what: string, ...commands:
     deadline,
     onStdout: (text) => (output += text),
   });
-  if (result.kind !== 'exited' || result.code !== 0) throw new Error(programFailure(what, result));
+  if (result.kind !== 'exited' || result.code !== 0) throw new PipelineFailure(what, result);
   return output;
 }
 

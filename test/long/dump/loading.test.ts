@@ -98,7 +98,7 @@ describeVersions([13, 15, 18], 'on PostgreSQL %i', (version) => {
     const fixed = "select string_agg(proname, ',') as value from pg_proc where oid >= 16384 and proconfig is not null";
     for (const request of COPIES) {
       const notes = await notesOf(request);
-      expect(notes).toMatch(/fixed search_path.*gross\(integer\)\n.*synchronous_commit/);
+      expect(notes).toMatch(/fixed search_path.*gross\(integer\).*\n.*synchronous_commit/);
       expect(notes).not.toContain('hidden');
       expect(await server.sql(fixed, request.as)).toBe('gross');
     }

@@ -113,10 +113,11 @@ async function runList(named: string | undefined, flags: ListFlags, session: Ses
 
 /** An older member refuses a field that it does not know. */
 function requestOf(flags: RestoreFlags): DumpRestoreRequest {
-  const { member: _, json: __, dryRun: ___, force: ____, revive, allowAdministered, ...request } = flags;
+  const { member: _, json: __, dryRun: ___, force: ____, revive, allowAdministered, excludeObject, ...request } = flags;
   return {
     ...request,
     ...(revive.length > 0 && { revive: [...revive] }),
+    ...(excludeObject.length > 0 && { exclude_objects: [...excludeObject] }),
     ...(allowAdministered === true && { allow_administered: true }),
   };
 }

@@ -10,7 +10,7 @@ import {
   withDependents,
   withNeeded,
 } from '../../import/load/archive.ts';
-import { namedByFunctions, rowsOf } from '../named-objects.ts';
+import { namedByFunctions, rowsOf } from '../../import/load/named-objects.ts';
 
 export interface TableEntries {
   /** The table with its partitions or children, and all that is restored with them. */
@@ -46,14 +46,14 @@ function keyOf({ schema, name }: ArchiveEntry): string {
 }
 
 /** A table that only has a column of the row type needs the table too, but is no child. */
-function familyOf(entries: Entries, root: ArchiveEntry): Entries {
+export function familyOf(entries: Entries, roots: Entries): Entries {
   const partitions = new Set(entries.filter(({ type }) => type === 'TABLE ATTACH').map(keyOf));
   const isChild = (entry: ArchiveEntry): boolean =>
     partitions.has(keyOf(entry)) || /^INHERITS \(| ATTACH PARTITION | PARTITION OF /m.test(entry.sql);
-  return withDependents(entries, [root], (entry) => /^(FOREIGN )?TABLE$/.test(entry.type) && isChild(entry));
+  return withDependents(entries, roots, (entry) => /^(FOREIGN )?TABLE$/.test(entry.type) && isChild(entry));
 }
 
-function belongingTo(entries: Entries, tables: Entries): Entries {
+export function belongingTo(entries: Entries, tables: Entries): Entries {
   const byId = new Map(tables.map((table) => [table.id, table]));
   const isOfTable = ({ needs, schema, name }: ArchiveEntry): boolean =>
     needs
@@ -68,7 +68,7 @@ function belongingTo(entries: Entries, tables: Entries): Entries {
 }
 
 export function tableEntries(entries: Entries, root: ArchiveEntry, isRenamed: boolean): TableEntries {
-  const all = belongingTo(entries, familyOf(entries, root));
+  const all = belongingTo(entries, familyOf(entries, [root]));
   const ties = isRenamed ? all.filter(({ type }) => TIE.test(type)) : [];
   const own = except(all, withDependents(all, ties));
   const others = except(withDependents(entries, all), all).filter(

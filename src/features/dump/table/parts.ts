@@ -1,7 +1,7 @@
 // Prepares one table in a scratch database, so that its definition can be copied beside the live table.
 import { identifier } from '../../../core/model/sql-quote.ts';
 import type { Query } from '../../feature.ts';
-import { withSuffix } from '../../admin/roles/steps.ts';
+import { chunksOf } from '../../import/lists.ts';
 
 export interface Relation {
   readonly oid: number;
@@ -45,6 +45,8 @@ const ATTACHMENT = `SELECT format('ALTER TABLE %s DETACH PARTITION %s', inhparen
 const STORED_TABLES = `SELECT c.oid::regclass::text AS name FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
   WHERE relkind = 'r' AND nspname !~ '^(pg_|information_schema$)' AND ($1::oid[] IS NULL OR c.oid = ANY ($1))`;
 
+const TABLES_PER_COUNT = 20;
+
 export async function partsOf(query: Query, table: Pick<Relation, 'schema' | 'name'>): Promise<readonly Relation[]> {
   return (await query(PARTS, [qualified(table)])) as unknown as readonly Relation[];
 }
@@ -52,8 +54,11 @@ export async function partsOf(query: Query, table: Pick<Relation, 'schema' | 'na
 /** The rows in these tables, or in the whole database. Foreign tables are not read. */
 export async function countRows(query: Query, parts?: readonly Relation[]): Promise<number> {
   let rows = 0;
-  for (const { name } of await query(STORED_TABLES, [parts?.map(({ oid }) => oid) ?? null]))
-    rows += Number((await query(`SELECT count(*) FROM ONLY ${String(name)}`))[0]?.['count']);
+  const tables = await query(STORED_TABLES, [parts?.map(({ oid }) => oid) ?? null]);
+  for (const some of chunksOf(tables, TABLES_PER_COUNT)) {
+    const counts = await query(some.map(({ name }) => `SELECT count(*) FROM ONLY ${String(name)}`).join(' UNION ALL '));
+    for (const { count } of counts) rows += Number(count);
+  }
   return rows;
 }
 
@@ -78,25 +83,25 @@ export async function detachPartition(query: Query, [table]: readonly Relation[]
   return rows.map(({ attach }) => String(attach));
 }
 
-/** Gives the table a new name and makes it stand alone. Returns the parts with their new names. */
-export async function renameTable(
-  query: Query,
-  parts: readonly Relation[],
-  newName: string,
-): Promise<readonly Relation[]> {
+/** Makes a table that gets a new name stand alone. */
+export async function cutTies(query: Query, parts: readonly Relation[]): Promise<void> {
   const oids = parts.map(({ oid }) => oid);
-  const runAll = async (text: string): Promise<void> => {
-    for (const { statement } of await query(text, [oids])) await query(String(statement));
-  };
   // Event triggers of the dumped database must not fire.
   await query('SET session_replication_role = replica');
-  await runAll(PARENTS);
-  await runAll(TIES);
-  const renamed = parts.map((part, index) => ({
-    ...part,
-    name: index === 0 ? newName : withSuffix(newName, `_${part.kind.toLowerCase()}${index}`),
-  }));
-  for (const [index, part] of parts.entries())
-    await query(`ALTER TABLE ${qualified(part)} RENAME TO ${identifier(renamed[index]?.name ?? '')}`);
-  return renamed;
+  for (const text of [PARENTS, TIES])
+    for (const { statement } of await query(text, [oids])) await query(String(statement));
+}
+
+/** Returns the parts with their final names. */
+export async function renameParts(
+  query: Query,
+  parts: readonly Relation[],
+  names: ReadonlyMap<string, string>,
+): Promise<readonly Relation[]> {
+  await query('SET session_replication_role = replica');
+  for (const part of parts) {
+    const name = names.get(qualified(part));
+    if (name !== undefined) await query(`ALTER TABLE ${qualified(part)} RENAME TO ${identifier(name)}`);
+  }
+  return parts.map((part) => ({ ...part, name: names.get(qualified(part)) ?? part.name }));
 }

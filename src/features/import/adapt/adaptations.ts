@@ -2,8 +2,7 @@
 import type { Query } from '../../feature.ts';
 import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
 import type { ImportRequest } from '../api.ts';
-import { ifAny } from '../lists.ts';
-import { type FixedPath, readFixedPaths } from '../load/search-path.ts';
+import { type FixedPath, pathNotes, readFixedPaths, RESTRICTS_REFRESH_SINCE } from '../load/search-path.ts';
 import { EXTENSION_SCHEMAS, PROVIDER_ROLE } from '../source/providers.ts';
 import { SCHEMAS } from '../source/signature.ts';
 import type { Survey } from '../source/survey.ts';
@@ -18,6 +17,8 @@ import { readSessionSettings, readStoredSettings } from './settings.ts';
 export interface Adaptations {
   readonly settings: readonly StoredSetting[];
   readonly fixedPaths: readonly FixedPath[];
+  /** Those of `fixedPaths` that only the load needs. */
+  readonly temporaryPaths: readonly FixedPath[];
   readonly grants: Grants;
   readonly notes: readonly string[];
 }
@@ -61,19 +62,22 @@ export async function readAdaptations(
       .filter((name) => name === user || !PROVIDER_ROLE.test(name)),
     extensionSchemas: EXTENSION_SCHEMAS.filter((name) => survey.extensions.some(({ schema }) => schema === name)),
   });
-  const fixedPaths = (
-    await readFixedPaths(source, settings.searchPath, destination.version, survey.signature.omittedSchemas)
-  ).filter(({ id }) => !survey.exclusions.objects.some((it) => it.id === id));
+  const refreshes = destination.version >= RESTRICTS_REFRESH_SINCE;
+  const excluded = new Set(survey.exclusions.objects.map(({ id }) => id));
+  const pathsFor = async (writes: boolean): Promise<readonly FixedPath[]> =>
+    (await readFixedPaths(source, settings.searchPath, { writes, refreshes }, survey.signature.omittedSchemas)).filter(
+      ({ id }) => !excluded.has(id),
+    );
+  const fixedPaths = await pathsFor(true);
+  const lasting = request.follow === true ? fixedPaths : await pathsFor(false);
+  const lastingIds = new Set(lasting.map(({ id }) => id));
   const grants = await readGrants(source, survey, ownRoles, request.keep_grants === true);
   if (request.allow_administered !== true) refuseAdministered([...rolesOf(destination), ...grants.roles], destination);
-  const aboutPaths = ifAny(
-    fixedPaths.map(({ name }) => name),
-    (names) =>
-      `These functions get a fixed search_path, because PostgreSQL also runs them without the session's: ${names}.`,
-  );
+  const aboutPaths = pathNotes(lasting).map((note) => `${note.charAt(0).toUpperCase()}${note.slice(1)}.`);
   return {
     settings: settings.carried,
     fixedPaths,
+    temporaryPaths: fixedPaths.filter(({ id }) => !lastingIds.has(id)),
     grants,
     notes: [
       ...settings.notes,

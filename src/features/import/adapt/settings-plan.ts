@@ -1,5 +1,5 @@
 // Decides which of the source's settings the imported database gets, and names the others. Pure.
-import { identifier } from '../../../core/model/sql-quote.ts';
+import { identifier, literal } from '../../../core/model/sql-quote.ts';
 
 export interface Setting {
   /** In lower case. */
@@ -59,6 +59,7 @@ const NEVER =
 const UNNOTICED =
   /^(log_|track_|tcp_|wal_|vacuum_|transaction_(isolation|read_only|deferrable)$|(application_name|client_encoding|max_stack_depth|lc_messages|password_encryption)$)/;
 export const USER = '"$user"';
+const PATH_ITEM = /"(?:[^"]|"")*"|[^\s,]+/g;
 
 function byName<T extends Setting>(settings: readonly T[]): ReadonlyMap<string, T> {
   return new Map(settings.map((setting) => [setting.name, setting]));
@@ -90,8 +91,24 @@ export function schemasOf(
   { rolesWithSchema }: Pick<SettingsFacts, 'rolesWithSchema'>,
 ): readonly string[] {
   const own = rolesWithSchema.includes(role) ? [identifier(role)] : [];
-  const schemas = path.match(/"(?:[^"]|"")*"|[^\s,]+/g) ?? [];
+  const schemas = path.match(PATH_ITEM) ?? [];
   return schemas.flatMap((name) => (name === USER || name === '$user' ? [USER, ...own] : name));
+}
+
+/** The schema that one item of a search path names. */
+export function schemaNamed(item: string): string {
+  return item.startsWith('"')
+    ? item.slice(1, -1).replaceAll('""', '"')
+    : item.replaceAll(/[A-Z]/g, (it) => it.toLowerCase());
+}
+
+export function schemasIn(path: string): readonly string[] {
+  return (path.match(PATH_ITEM) ?? []).map(schemaNamed);
+}
+
+/** The value for SET. Unlike SET FROM CURRENT, it does not make a superuser's session take the path first. */
+export function pathLiterals(path: string): string {
+  return schemasIn(path).map(literal).join(', ') || "''";
 }
 
 function searchPathOf(facts: SettingsFacts): readonly string[] {

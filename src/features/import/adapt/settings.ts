@@ -7,7 +7,7 @@ import type { Query } from '../../feature.ts';
 import { selectRows } from '../../query.ts';
 import { PROVIDER_ROLE } from '../source/providers.ts';
 import { asSuperuser, type Primary } from '../target.ts';
-import { isCustom, type SessionSetting, settingText, type StoredSetting } from './settings-plan.ts';
+import { pathLiterals, type SessionSetting, settingText, type StoredSetting } from './settings-plan.ts';
 
 const READ_MS = 20_000;
 /** Invalid values, unknown names, missing rights and removed features. */
@@ -66,11 +66,18 @@ export function storeSettings(
   return asSuperuser(primary, storeAll, staging);
 }
 
+export async function isForUsers(query: Query, name: string): Promise<boolean> {
+  if (name.includes('.')) await query(LOAD_EXTENSIONS);
+  return (await query(IS_FOR_USERS, [name])).length > 0;
+}
+
 /** SET with the value itself would quote a list as one item. */
-async function store(query: Query, staging: string, setting: StoredSetting): Promise<void> {
-  const { name, value, role } = setting;
-  if (isCustom(setting)) await query(LOAD_EXTENSIONS);
-  if ((await query(IS_FOR_USERS, [name])).length === 0) throw new SqlFailure('users cannot set it here', '42501');
-  await query(`select set_config(${literal(name)}, ${literal(value)}, true);
-    ALTER ${role === null ? '' : `ROLE ${identifier(role)} IN`} DATABASE ${staging} SET ${identifier(name)} FROM CURRENT`);
+async function store(query: Query, staging: string, { name, value, role }: StoredSetting): Promise<void> {
+  if (!(await isForUsers(query, name))) throw new SqlFailure('users cannot set it here', '42501');
+  const alter = `ALTER ${role === null ? '' : `ROLE ${identifier(role)} IN`} DATABASE ${staging} SET ${identifier(name)}`;
+  await query(
+    name === 'search_path'
+      ? `${alter} TO ${pathLiterals(value)}`
+      : `select set_config(${literal(name)}, ${literal(value)}, true); ${alter} FROM CURRENT`,
+  );
 }

@@ -4,6 +4,7 @@ import type { ImportResult } from '../api.ts';
 import { compareSnapshot } from '../check/stages.ts';
 import type { Check } from '../check/verdict.ts';
 import { ifAny } from '../lists.ts';
+import { fixPaths, resetStatement } from '../load/search-path.ts';
 import { completeTables } from '../load/steps.ts';
 import type { Unfinished } from '../load/unfinished.ts';
 import { atSource } from '../source/session.ts';
@@ -52,6 +53,7 @@ export async function copyDatabase(copy: Copy, slot?: SlotSnapshot): Promise<Cop
       return { load: schema, notes: refused, ...(await compareSnapshot(copy, source, snapshot)) };
     });
     const unfinished = await withGrowth(copy, 'building indexes', (target) => completeTables({ ...load, target }));
+    await fixPaths(copy, loader.name, copy.adaptations?.temporaryPaths ?? [], resetStatement);
     copy.progress({ phase: 'analyzing' });
     await completeLoad(copy, loader, jobsOf(copy));
     await setPrivileges(copy);

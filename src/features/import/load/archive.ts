@@ -34,15 +34,28 @@ const HEADING =
 const TRAILING_SETTINGS = /(?:\n+SET default_\w+ = .*;)+$/;
 const NO_DEFINITION: Definition = { type: '', schema: '', name: '', sql: '' };
 
+/** There can be millions of large objects, so this one entry stands for all of them, with their contents, rights and comments. */
+export const LARGE_OBJECTS: ArchiveEntry = {
+  id: 'large-objects',
+  object: '',
+  text: 'BLOBS',
+  needs: [],
+  section: 'data',
+  ...NO_DEFINITION,
+};
+/** For awk, which reads the output of `pg_restore --list`. */
+export const LARGE_OBJECT_LINE = '/^[0-9]+; [0-9]+ [0-9]+ (BLOB|BLOBS|(ACL|COMMENT|SECURITY LABEL) - LARGE OBJECTS?) /';
+const WITHOUT_LARGE_OBJECTS = `/^[0-9]/ { large = ${LARGE_OBJECT_LINE}; found += large } !large; END { if (found) print "${LARGE_OBJECTS.id}" }`;
+
 export async function readArchive(target: LoadTarget, path: string): Promise<Archive> {
   const command = (...args: readonly string[]): Command => ({ words: [target.program('pg_restore'), ...args, path] });
-  const list = async (option: string): Promise<RegExpExecArray[]> => [
-    ...(await runPipeline(target, 'pg_restore', command('--list', option))).matchAll(ENTRY),
-  ];
+  const list = (option: string): Promise<string> =>
+    runPipeline(target, 'pg_restore', command('--list', option), { words: ['awk', WITHOUT_LARGE_OBJECTS] });
   const sections = new Map<string, ArchiveEntry['section']>();
   for (const section of ['data', 'post-data'] as const)
-    for (const [, id = ''] of await list(`--section=${section}`)) sections.set(id, section);
-  const listed = await list('--verbose');
+    for (const [, id = ''] of (await list(`--section=${section}`)).matchAll(ENTRY)) sections.set(id, section);
+  const listing = await list('--verbose');
+  const listed = [...listing.matchAll(ENTRY)];
   const definitions = definitionsIn(
     await readScript(target, command('--schema-only', '--create', '--verbose', '--file=-')),
     new Map(listed.map(([, id = '', object = '']) => [id, object])),
@@ -59,7 +72,7 @@ export async function readArchive(target: LoadTarget, path: string): Promise<Arc
     ({ section, text, type }) => section === 'pre-data' && text.startsWith('TABLE ') && type === '',
   );
   if (unread !== undefined) throw new Error(`pg_restore printed no definition for ${unread.text}`);
-  return { path, entries };
+  return { path, entries: listing.endsWith(`\n${LARGE_OBJECTS.id}\n`) ? [...entries, LARGE_OBJECTS] : entries };
 }
 
 /** Returns the SQL that a pipeline prints. The server converts it from the encoding that it declares. */

@@ -2,10 +2,11 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { programFailure, type ProgramResult } from '../../../system/run-program.ts';
+import { shellCommand } from '../../../system/shell-quote.ts';
 import { writeFileIfChanged } from '../../../system/write-file.ts';
 import { runAttached } from '../../repository/pgbackrest/run.ts';
-import type { Client, LoadTarget } from '../target.ts';
-import type { Archive, ArchiveEntry, Entries } from './archive.ts';
+import { type Client, type LoadTarget, runPipeline } from '../target.ts';
+import { type Archive, type ArchiveEntry, type Entries, LARGE_OBJECT_LINE, LARGE_OBJECTS } from './archive.ts';
 
 /** The entries to load, and where they go. */
 export interface Load extends Archive {
@@ -14,7 +15,14 @@ export interface Load extends Archive {
   readonly client: Client;
   /** For pg_restore. */
   readonly options: readonly string[];
+  /** The role that the client acts as. */
+  readonly role?: string;
   readonly jobs: number;
+  /** Loads some of the entries that come before the rows in place of pg_restore. */
+  readonly substitute?: {
+    readonly concerns: (entry: ArchiveEntry) => boolean;
+    readonly run: (load: Load, entries: Entries) => Promise<void>;
+  };
   /** Whether an object stays with the user who loads it, instead of going to its owner in the archive. */
   readonly isOwnerless?: (entry: ArchiveEntry) => boolean;
   /** If this is given, the load continues after an entry has failed, and records the error here. */
@@ -24,24 +32,56 @@ export interface Load extends Archive {
 /** The first error of each entry, by its id. */
 export type Failures = Map<string, string>;
 
+/** The server has rejected one entry. */
+export class EntryFailure extends Error {
+  readonly entry: ArchiveEntry;
+
+  constructor(entry: ArchiveEntry, message: string) {
+    super(message);
+    this.entry = entry;
+  }
+}
+
+/**
+ * Only with --verbose does pg_restore say which entry an error belongs to. This drops what it then prints about every entry. With
+ * several jobs, the prefixes of their messages mix, and only the text after them stays in one piece.
+ */
+const PROBLEMS =
+  '!/^(pg_restore:|error:| )*(connecting|creating|processing|launching|finished|entering|skipping|executing|restored|restoring|implied|disabling|enabling|while PROCESSING|NOTICE:) /';
+const FAILED_ENTRY = /^(?:pg_restore:|error:| )*from TOC entry (\d+);.*\n?/m;
+/** A lost connection has no severity, or a fatal one. */
+const REJECTION =
+  /^(?:pg_restore:|error:| )*(?:could not (?:execute query|set .*?)|COPY failed for table .*?): (?!FATAL|PANIC)[^:]+: {2}(.*)/;
+
 /** Keeps the order of the entries, unless `options` asks for several jobs. */
 export async function restoreEntries(load: Load, entries: Entries, ...options: readonly string[]): Promise<void> {
-  const passes: { ids: string[]; isOwnerless: boolean }[] = [];
+  const passes: { part: ArchiveEntry[]; isOwnerless: boolean }[] = [];
   for (const entry of entries) {
     const [last, isOwnerless] = [passes.at(-1), load.isOwnerless?.(entry) ?? false];
-    if (last?.isOwnerless === isOwnerless) last.ids.push(entry.id);
-    else passes.push({ ids: [entry.id], isOwnerless });
+    if (last?.isOwnerless === isOwnerless) last.part.push(entry);
+    else passes.push({ part: [entry], isOwnerless });
   }
-  for (const { ids, isOwnerless } of passes) {
-    const list = { path: join(load.target.dir, `entries-${ids[0]}`), mode: 0o600, owner: load.target.runAs };
-    await writeFileIfChanged(list, `${ids.join('\n')}\n`);
-    const args = [...options, ...(isOwnerless ? ['--no-owner'] : []), `--use-list=${list.path}`];
+  for (const { part, isOwnerless } of passes) {
+    const list = join(load.target.dir, `entries-${part[0]?.id}`);
     try {
-      await (load.failures === undefined ? restoreAll(load, args) : restorePastErrors(load, args, load.failures));
+      await writeList(load, list, part);
+      await restoreList(load, [...options, ...(isOwnerless ? ['--no-owner'] : []), `--use-list=${list}`]);
     } finally {
-      await rm(list.path, { force: true });
+      await rm(list, { force: true });
     }
   }
+}
+
+async function writeList({ target, path: archive }: Load, path: string, entries: Entries): Promise<void> {
+  const lines = entries.flatMap((entry) => (entry === LARGE_OBJECTS ? [] : `${entry.id}\n`));
+  await writeFileIfChanged({ path, mode: 0o600, owner: target.runAs }, lines.join(''));
+  if (!entries.includes(LARGE_OBJECTS)) return;
+  await runPipeline(
+    target,
+    'listing the large objects',
+    { words: [target.program('pg_restore'), '--list', archive] },
+    { words: ['env', `LIST=${path}`, 'awk', `${LARGE_OBJECT_LINE} { print $1 >> ENVIRON["LIST"] }`] },
+  );
 }
 
 /** The messages of several jobs would mix, so a load that records its failures uses only one. */
@@ -49,39 +89,43 @@ export function restoreInParallel(load: Load, entries: Entries): Promise<void> {
   return restoreEntries(load, entries, `--jobs=${load.failures === undefined ? load.jobs : 1}`);
 }
 
-function run(load: Load, args: readonly string[], onStderr?: (chunk: string) => void): Promise<ProgramResult> {
-  const { target, client, options, path } = load;
-  return runAttached({
-    program: target.program('pg_restore'),
-    args: [...client.args, ...options, ...args, path],
+async function restoreList(load: Load, args: readonly string[]): Promise<void> {
+  const { target, client, options, path, failures } = load;
+  const log = { rest: '', entry: '', hasEnded: false, isBroken: false };
+  const rejected = failures ?? new Map<string, string>();
+  const read = (line: string): void => {
+    log.entry = FAILED_ENTRY.exec(line)?.[1] ?? log.entry;
+    log.hasEnded ||= line.startsWith('pg_restore: warning: errors ignored on restore');
+    const reason = REJECTION.exec(line)?.[1];
+    if (reason === undefined && !line.startsWith('pg_restore: error:')) return;
+    // A full disk is no fault of the object.
+    if (reason === undefined || log.entry === '' || reason.includes('No space left')) log.isBroken = true;
+    else if (!rejected.has(log.entry)) rejected.set(log.entry, reason);
+  };
+  const onStderr = (chunk: string): void => {
+    const lines = (log.rest + chunk).split('\n');
+    log.rest = lines.pop() ?? '';
+    for (const line of lines) read(line);
+  };
+  const flags = [...client.args, ...options, '--verbose', ...(failures === undefined ? ['--exit-on-error'] : [])];
+  const words = ['setpriv', '--pdeathsig', 'TERM', '--', target.program('pg_restore'), ...flags, ...args, path];
+  const result = await runAttached({
+    program: 'bash',
+    args: ['--norc', '-o', 'pipefail', '-c', `${shellCommand(...words)} 2>&1 | ${shellCommand('awk', PROBLEMS)} >&2`],
     env: client.env,
     runAs: target.runAs,
     deadline: target.deadline,
-    ...(onStderr && { onStderr }),
+    onStderr,
   });
+  const hasExited = result.kind === 'exited';
+  if (hasExited && (result.code === 0 || (failures !== undefined && log.hasEnded && !log.isBroken))) return;
+  throw failureOf(load, result, failures === undefined && hasExited ? rejected : []);
 }
 
-async function restoreAll(load: Load, args: readonly string[]): Promise<void> {
-  const result = await run(load, ['--exit-on-error', ...args]);
-  if (result.kind !== 'exited' || result.code !== 0) throw new Error(programFailure('pg_restore', result));
-}
-
-/** Only with --verbose does pg_restore say which entry an error belongs to. */
-async function restorePastErrors(load: Load, args: readonly string[], failures: Failures): Promise<void> {
-  const log = { rest: '', entry: '', hasEnded: false, isBroken: false };
-  const result = await run(load, ['--verbose', ...args], (chunk) => {
-    const lines = (log.rest + chunk).split('\n');
-    log.rest = lines.pop() ?? '';
-    for (const line of lines) {
-      log.entry = /^pg_restore: from TOC entry (\d+);/.exec(line)?.[1] ?? log.entry;
-      log.hasEnded ||= line.startsWith('pg_restore: warning: errors ignored on restore');
-      if (!line.startsWith('pg_restore: error:')) continue;
-      // A full disk or a lost connection is no fault of the object. The latter has no severity, or a fatal one.
-      const reason = /could not (?:execute query|set .*?): (?!FATAL|PANIC)[^:]+: {2}(.*)/.exec(line)?.[1];
-      if (reason === undefined || log.entry === '' || reason.includes('No space left')) log.isBroken = true;
-      else if (!failures.has(log.entry)) failures.set(log.entry, reason);
-    }
-  });
-  if (result.kind !== 'exited' || (result.code !== 0 && (log.isBroken || !log.hasEnded)))
-    throw new Error(programFailure('pg_restore', result));
+function failureOf(load: Load, result: ProgramResult, [first]: Iterable<readonly [string, string]>): Error {
+  const entry = load.entries.find(({ id }) => id === first?.[0]);
+  const message = programFailure('pg_restore', { ...result, stderr: result.stderr.replace(FAILED_ENTRY, '') });
+  if (first === undefined || entry === undefined) return new Error(message);
+  // The last lines may have only the end of a long statement.
+  return new EntryFailure(entry, message.includes(first[1]) ? message : `pg_restore failed: ${first[1]}`);
 }

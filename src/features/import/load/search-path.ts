@@ -1,36 +1,44 @@
-// Gives a fixed search path to the functions that need one. PostgreSQL evaluates indexes and constraints without the session's path
-// in a restore, in a subscription and in autovacuum, and from version 17 on in all maintenance commands, so the change is permanent.
-import { identifier, literal } from '../../../core/model/sql-quote.ts';
+// Gives a fixed search path to the functions that need one. PostgreSQL runs functions without the session's path in a restore, in a
+// subscription and in autovacuum, and from version 17 on in all maintenance commands.
 import type { Query } from '../../feature.ts';
 import { selectRows } from '../../query.ts';
+import { pathLiterals } from '../adapt/settings-plan.ts';
+import { chunksOf, groupedBy, ifAny } from '../lists.ts';
 import type { SourceObject } from '../source/exclusions.ts';
 import { SCHEMAS } from '../source/signature.ts';
 import { extensionOf } from '../source/survey.ts';
 import { asSuperuser, type Primary } from '../target.ts';
 import type { Entries } from './archive.ts';
+import { type Body, type Named, pathFinder, type TypeLink } from './name-lookup.ts';
+import { OWNER_CAN_REFRESH } from './views.ts';
 
 /** `name` is the function's signature. */
 export interface FixedPath extends SourceObject {
   readonly path: string;
 }
 
-interface Routine extends SourceObject {
-  readonly schema: string;
-  readonly bareName: string;
-  readonly body: string;
+/** What runs functions without the session's path, besides the maintenance of indexes, partition keys and statistics. */
+export interface Evaluation {
+  /** Writing rows runs checks and generated columns. */
+  readonly writes: boolean;
+  readonly refreshes: boolean;
+}
+
+interface Routine extends SourceObject, Body {
   readonly isImmutable: boolean;
   readonly extension: string | null;
 }
 
-interface Named {
-  readonly schema: string;
-  readonly name: string;
-}
-
-const RESTRICTS_REFRESH_SINCE = 17;
+export const RESTRICTS_REFRESH_SINCE = 17;
+const ROUTINES_PER_COMMIT = 200;
+const UNKNOWN_OBJECT = { yields: [], requires: null, isHidden: false, refusesNumbers: false };
 
 /** Before its version 1.2, earthdistance has the same need, and is mostly used in indexes. */
 const ROUTINES = `select p.tableoid || ' ' || p.oid as id, p.oid::regprocedure::text as name, nspname as schema, prosrc as body,
+    lanname = 'sql' as "isSql", coalesce(proargnames, '{}') as parameters,
+    array(select t.oid::text from pg_type t where t.oid = any(coalesce(proallargtypes, proargtypes) || prorettype)) as types,
+    exists (select from pg_type t where t.oid = any(proargtypes) and typtype = 'p') as "isPolymorphic",
+    not exists (select from pg_type t where t.oid = any(proargtypes) and (typcategory <> 'N' or t.oid >= 16384)) as "takesNumbers",
     proname as "bareName", provolatile = 'i' as "isImmutable", ${extensionOf('p')} as extension
   from pg_proc p join pg_namespace n on n.oid = pronamespace join pg_language l on l.oid = prolang
   where pronamespace in ${SCHEMAS} and lanpltrusted and coalesce(${extensionOf('p')} = 'earthdistance', true)
@@ -38,94 +46,95 @@ const ROUTINES = `select p.tableoid || ' ' || p.oid as id, p.oid::regprocedure::
     and not exists (select from unnest(proconfig) setting where setting like 'search_path=%')`;
 
 /**
- * What indexes, partition keys, generated columns, checks, statistics and, with $2, materialized views call. An index accepts a
- * function that is not immutable only by inlining it, which a fixed path would prevent.
+ * What indexes, partition keys and statistics call, with $1 also materialized views, and with $2 generated columns and checks. An
+ * index accepts a function that is not immutable only by inlining it, which a fixed path would prevent.
  */
 const EVALUATED = `with recursive used(classid, objid) as (
-    select tableoid, oid from pg_class where oid >= 16384 and (relkind in ('r', 'p', 'i', 'I') or relkind = 'm' and $2)
-    union select tableoid, oid from pg_constraint where contype = 'c'
+    select tableoid, oid from pg_class where oid >= 16384 and (relkind in ('p', 'i', 'I') or relkind = 'm' and $1 or relkind = 'r' and $2)
+    union select tableoid, oid from pg_constraint where contype = 'c' and $2
     union select tableoid, oid from pg_statistic_ext
-    union select d.tableoid, d.oid from pg_attrdef d join pg_attribute on (attrelid, attnum) = (adrelid, adnum) where attgenerated <> ''
+    union select d.tableoid, d.oid from pg_attrdef d join pg_attribute on (attrelid, attnum) = (adrelid, adnum) where attgenerated <> '' and $2
     union select more.* from used u, lateral (
-      select refclassid, refobjid from pg_depend where (classid, objid) = (u.classid, u.objid) and deptype in ('n', 'a')
+      select refclassid, refobjid from pg_depend where (classid, objid) = (u.classid, u.objid) and deptype in ('n', 'a') and (objsubid = 0 or $2)
         and (refclassid <> 'pg_class'::regclass or classid = 'pg_rewrite'::regclass or classid = 'pg_proc'::regclass)
-      union all select tableoid, oid from pg_rewrite where u.classid = 'pg_class'::regclass and ev_class = u.objid and ev_type = '1') more)
-  ${ROUTINES} and (p.tableoid, p.oid) in (table used)
-    and (provolatile = 'i' or not exists (select from pg_depend join pg_index on classid = 'pg_class'::regclass and objid = indexrelid
-      where (refclassid, refobjid) = (p.tableoid, p.oid))) order by name`;
-
-/** The names outside the system's schemas, spelled as `tokensOf` does. */
-const NAMES = `select distinct nspname as schema, name from (
-    select pronamespace, proname || '(' from pg_proc union all select oprnamespace, oprname from pg_operator
-    union all select typnamespace, typname from pg_type union all select relnamespace, relname from pg_class where relkind = 'S'
-    union all select cfgnamespace, cfgname from pg_ts_config union all select dictnamespace, dictname from pg_ts_dict
-    union all select collnamespace, collname from pg_collation) names(namespace, name)
-  join pg_namespace n on n.oid = namespace where nspname !~ '^(pg_|information_schema$)'`;
-
-const TOKEN = /(\.\s*)?(?:"((?:[^"\n]|"")+)"|([\p{L}_][\p{L}\d_$]*)|([-+*/<>=~!@#%^&|`?]+))(\s*\()?/gu;
-/** These look up an operator without spelling it. */
-const COMPARES = /^(in|case|distinct|nullif|between|i?like|similar|using|!=)$/;
-
-/** The unqualified names and the qualified calls in a function's text. Strings count too, because they can name a dictionary. */
-function tokensOf(body: string): { readonly bare: readonly string[]; readonly called: readonly string[] } {
-  const [bare, called] = [new Set<string>(), new Set<string>()];
-  for (const [, dot, quoted, word, operator = '', parenthesis] of body.matchAll(TOKEN)) {
-    const name = quoted?.replaceAll('""', '"') ?? word?.toLowerCase() ?? operator;
-    if (dot === undefined) bare.add(COMPARES.test(name) ? '=' : name);
-    if (parenthesis === undefined) continue;
-    if (dot === undefined) bare.add(`${name}(`);
-    else called.add(name);
-  }
-  return { bare: [...bare], called: [...called] };
-}
-
-function groupedBy<T>(items: readonly T[], keyOf: (item: T) => string): ReadonlyMap<string, readonly T[]> {
-  const groups = new Map<string, T[]>(items.map((item) => [keyOf(item), []]));
-  for (const item of items) groups.get(keyOf(item))?.push(item);
-  return groups;
-}
-
-function isListed(schema: string, path: readonly string[]): boolean {
-  return path.some((it) => it.toLowerCase() === schema || it === identifier(schema));
-}
+      union all select tableoid, oid from pg_rewrite where u.classid = 'pg_class'::regclass and ev_class = u.objid and ev_type = '1'
+      union all select tableoid, oid from pg_constraint where u.classid = 'pg_type'::regclass and contypid = u.objid) more)
+  select classid || ' ' || objid as id, exists (select from pg_depend d join pg_index on d.classid = 'pg_class'::regclass and d.objid = indexrelid
+      where (refclassid, refobjid) = (u.classid, u.objid)) as "isIndexed"
+  from used u where classid = 'pg_proc'::regclass`;
 
 /**
- * Returns the `candidates` that seem to need a path, and errs towards yes. Not every function gets one, because that keeps the planner
- * from inlining it. A function outside the user's path, such as in a tenant's schema, looks in its own schema first.
+ * The names outside the system's schemas. An overload of a built-in function or operator can only be chosen for a value of one of
+ * its own types. That does not hold for a domain or a row type, which accept other values, or if a built-in type has an implicit
+ * cast to the type and no exact match.
  */
+const NAMES = `with callable(namespace, name, arguments, results) as (
+    select pronamespace, proname || '(', array(select unnest(proargtypes)), proallargtypes || prorettype from pg_proc
+    union all select oprnamespace, oprname, array_remove(array[oprleft, oprright], 0::oid), array[oprresult] from pg_operator),
+  builtin as (select name, jsonb_agg(arguments::text) as signatures, array_agg(cardinality(arguments)) as counts
+    from callable where namespace = 'pg_catalog'::regnamespace group by name)
+  select nspname as schema, name, yields::text[], requires::text[], "isHidden", "refusesNumbers" from (
+    select namespace, name, results, case when cardinality(arguments) = any(counts) then nullif(array(
+        select t.oid from pg_type t left join pg_type e on e.oid = t.typelem
+        where t.oid = any(arguments) and t.oid >= 16384 and coalesce(e.typtype, t.typtype) in ('b', 'e', 'r', 'm')
+          and not exists (select from pg_cast where casttarget = t.oid and castsource < 16384 and castcontext = 'i'
+            and not signatures ? array_replace(arguments, t.oid, castsource)::text)), '{}') end,
+      coalesce(signatures ? arguments::text, false),
+      exists (select from pg_type t where t.oid = any(arguments) and t.oid < 16384 and typcategory in ('S', 'A'))
+    from callable left join builtin using (name) where namespace <> 'pg_catalog'::regnamespace
+    union all select typnamespace, typname, array[oid], null, false, false from pg_type
+    union all select namespace, name, '{}', null, false, false from (select relnamespace, relname from pg_class where relkind = 'S'
+      union all select cfgnamespace, cfgname from pg_ts_config union all select dictnamespace, dictname from pg_ts_dict
+      union all select collnamespace, collname from pg_collation) others(namespace, name)
+  ) names(namespace, name, yields, requires, "isHidden", "refusesNumbers")
+  join pg_namespace n on n.oid = namespace where nspname !~ '^(pg_|information_schema$)'`;
+
+const TYPE_LINKS = `select distinct source::text, target::text from (
+    select oid, unnest(array[typelem, typarray, typbasetype]) from pg_type
+    union all select reltype, atttypid from pg_attribute join pg_class c on c.oid = attrelid where atttypid >= 16384
+    union all select rngtypid, rngsubtype from pg_range
+    union all select objid, refobjid from pg_depend where classid = 'pg_type'::regclass and refclassid = classid
+    union all select castsource, casttarget from pg_cast where castcontext = 'i') links(source, target)
+  where source >= 16384 and target >= 16384`;
+
+/** Returns the `candidates` among the `routines` that need a path. */
 async function needingPath(
   query: Query,
-  candidates: readonly Routine[],
+  { routines, candidates }: Record<'routines' | 'candidates', readonly Routine[]>,
   searchPath: readonly string[],
   futureNames: readonly Named[] = [],
 ): Promise<readonly FixedPath[]> {
   if (candidates.length === 0) return [];
-  const names = groupedBy([...(await selectRows<Named>(query, NAMES)), ...futureNames], ({ name }) => name);
-  const routines = groupedBy(await selectRows<Routine>(query, ROUTINES, [[]]), ({ bareName }) => bareName);
-  const usable = searchPath.filter((name) => name !== '""');
-  return candidates.flatMap(({ id, name, schema, body }) => {
-    const schemas = isListed(schema, usable) ? usable : [identifier(schema), ...usable];
-    const isSearched = (token: string): boolean =>
-      token === 'execute' || (names.get(token) ?? []).some((it) => isListed(it.schema, schemas));
-    const bodies = new Set([body]);
-    for (const text of bodies) {
-      const { bare, called } = tokensOf(text);
-      if (bare.some(isSearched)) return { id, name, path: [...schemas, 'pg_temp'].join(', ') };
-      for (const other of called.flatMap((each) => routines.get(each) ?? [])) bodies.add(other.body);
-    }
-    return [];
+  const names = [...(await selectRows<Named>(query, NAMES)), ...futureNames];
+  const pathFor = pathFinder({ routines, names, links: await selectRows<TypeLink>(query, TYPE_LINKS) }, searchPath);
+  return candidates.flatMap((routine) => {
+    const path = pathFor(routine);
+    return path === undefined ? [] : { id: routine.id, name: routine.name, path: [...path, 'pg_temp'].join(', ') };
   });
 }
 
-/** The functions of a complete database that need a path on PostgreSQL `version`. */
+/** The functions of a complete database that need a path. */
 export async function readFixedPaths(
   query: Query,
   searchPath: readonly string[],
-  version: number,
+  { writes, refreshes }: Evaluation,
   omittedSchemas: readonly string[] = [],
 ): Promise<readonly FixedPath[]> {
-  const values = [omittedSchemas, version >= RESTRICTS_REFRESH_SINCE];
-  return needingPath(query, await selectRows<Routine>(query, EVALUATED, values), searchPath);
+  const evaluated = await selectRows<{ id: string; isIndexed: boolean }>(query, EVALUATED, [refreshes, writes]);
+  if (evaluated.length === 0) return [];
+  const isIndexed = new Map(evaluated.map((it) => [it.id, it.isIndexed]));
+  const routines = await selectRows<Routine>(query, `${ROUTINES} order by name`, [[]]);
+  const candidates = routines.filter(
+    ({ id, schema, isImmutable }) =>
+      isIndexed.has(id) && (isImmutable || isIndexed.get(id) === false) && !omittedSchemas.includes(schema),
+  );
+  return needingPath(query, { routines, candidates }, searchPath);
+}
+
+/** The functions that need a path for the time in which a superuser fills the materialized views. See `refreshViews`. */
+export async function readViewPaths(query: Query, searchPath: readonly string[]): Promise<readonly FixedPath[]> {
+  const views = await query(`select from pg_class where relkind = 'm' and not (${OWNER_CAN_REFRESH})`);
+  return views.length === 0 ? [] : readFixedPaths(query, searchPath, { writes: false, refreshes: true });
 }
 
 /** The functions that may need a path while these entries are loaded. The catalog cannot say yet which of them the tables will use. */
@@ -140,24 +149,37 @@ export async function readLoadPaths(
     ({ schema, name }) => `${schema}.${name.replace(/\(.*/, '')}`,
   );
   const extensions = new Set(entries.flatMap(({ type, name }) => (type === 'EXTENSION' ? name : [])));
-  const candidates = (await selectRows<Routine>(query, ROUTINES, [[]])).filter((routine) => {
+  const routines = await selectRows<Routine>(query, ROUTINES, [[]]);
+  const candidates = routines.filter((routine) => {
     const own = functions.get(`${routine.schema}.${routine.bareName}`);
     if (own === undefined) return extensions.has(routine.extension ?? '');
     return routine.isImmutable || !own.some(({ id }) => indexed.has(id));
   });
   const futureNames = entries
     .filter(({ section }) => section === 'pre-data')
-    .map(({ schema, name }) => ({ schema, name: name.replace(/\(.*/, '(') }));
-  return needingPath(query, candidates, searchPath, futureNames);
+    .map(({ schema, name }) => ({ schema, name: name.replace(/\(.*/, '('), ...UNKNOWN_OBJECT }));
+  return needingPath(query, { routines, candidates }, searchPath, futureNames);
 }
 
-/** It changes the session's path until the end of the transaction. */
 export function fixStatement({ name, path }: FixedPath): string {
-  return `SELECT pg_catalog.set_config('search_path', ${literal(path)}::pg_catalog.text, true); ALTER ROUTINE ${name} SET search_path FROM CURRENT`;
+  return `ALTER ROUTINE ${name} SET search_path TO ${pathLiterals(path)}`;
 }
 
 export function resetStatement({ name }: FixedPath): string {
   return `ALTER ROUTINE ${name} RESET search_path`;
+}
+
+/** Tells the user about the paths that stay. The text starts in lower case, and has no full stop. */
+export function pathNotes(fixed: readonly FixedPath[]): readonly string[] {
+  const [first] = fixed;
+  if (first === undefined) return [];
+  const others = fixed.length > 1 ? ', and likewise for the others' : '';
+  return ifAny(
+    fixed.map(({ name }) => name),
+    (names) =>
+      `these functions get a fixed search_path, because PostgreSQL also runs them without the session's: ${names}; ` +
+      `queries that call them may be slower; once a function qualifies all of its names, run: ${resetStatement(first)}${others}`,
+  );
 }
 
 /** Skips a function that is missing, which the restore reports. The superuser owns those of extensions. */
@@ -170,10 +192,11 @@ export async function fixPaths(
   const present =
     'select oid::regprocedure::text as name from pg_proc where oid >= 16384 and oid::regprocedure::text = any($1)';
   const fix = async (query: Query): Promise<void> => {
-    // The commit that ends the load waits for the standbys, and so covers these.
-    await query('SET synchronous_commit = off');
+    // The commit that ends the load waits for the standbys, and so covers these. The loaded event triggers must not fire.
+    await query('SET synchronous_commit = off; SET session_replication_role = replica');
     const names = new Set((await query(present, [routines.map(({ name }) => name)])).map(({ name }) => name));
-    for (const routine of routines.filter(({ name }) => names.has(name))) await query(statementFor(routine));
+    const statements = routines.filter(({ name }) => names.has(name)).map((routine) => statementFor(routine));
+    for (const some of chunksOf(statements, ROUTINES_PER_COMMIT)) await query(some.join('; '));
   };
   if (routines.length > 0) await asSuperuser(primary, fix, database);
 }

@@ -1,8 +1,10 @@
 // The order in which imports and restores load an archive: tables, rows, constraints and rights, plain indexes, and row security.
 // The caller loads the rows, and fills the materialized views at the end.
 import { chunksOf } from '../lists.ts';
-import { inParallel } from '../target.ts';
+import { asSuperuser, inParallel } from '../target.ts';
 import { type ArchiveEntry, type Entries, entryName, except, isPlainIndex, withDependents } from './archive.ts';
+import { hiddenComparisons, loadComparisons } from './comparisons.ts';
+import { nameFinder } from './named-objects.ts';
 import { type Failures, type Load, restoreEntries, restoreInParallel } from './run.ts';
 import type { Unfinished } from './unfinished.ts';
 
@@ -13,33 +15,49 @@ export interface PathRepair {
   readonly run: () => Promise<void>;
 }
 
-/** Each run of pg_restore reads the whole table of contents, so one run builds several indexes. */
+/** Each run of pg_restore reads the whole table of contents. More runs only pay if there are enough rows to keep one job busy for long. */
 const INDEX_RUNS_PER_JOB = 16;
+const BYTES_PER_INDEX_RUN = 64 * 2 ** 20;
+/** Creating or attaching such a table already looks into its functions. A default is only stored. */
+const EVALUATES = / GENERATED ALWAYS AS \(|PARTITION BY |CHECK \(/;
 
 /** The rights on a schema come early, because a search path skips the schemas that a table's owner may not use. */
 function isLate({ section, text }: ArchiveEntry): boolean {
   return section === 'post-data' || (section === 'pre-data' && /^ACL (?!- SCHEMA )/.test(text));
 }
 
-/**
- * Creates all that comes before the rows. A function gets its search path before the next table that needs it, because creating
- * a generated column or a partition key already looks into the function.
- */
+/** Creates all that comes before the rows. A function gets its search path before a table that looks into it is created. */
 export async function createTables(load: Load, repair: PathRepair): Promise<void> {
-  const [batch, waiting]: [ArchiveEntry[], Set<string>] = [[], new Set()];
-  const flush = async (): Promise<void> => {
-    await restoreEntries(load, batch.splice(0));
-    await repair.run();
-    waiting.clear();
-  };
+  const { substitute } = load;
   // The functions of extensions may exist already.
   await repair.run();
-  for (const entry of load.entries.filter((each) => each.section === 'pre-data' && !isLate(each))) {
-    if (entry.type === 'TABLE' && entry.needs.some((id) => waiting.has(id))) await flush();
-    if (repair.concerns(entry) || entry.needs.some((id) => waiting.has(id))) waiting.add(entry.id);
-    batch.push(entry);
+  for (const round of inRounds(load, repair)) {
+    const substituted = round.filter((entry) => substitute?.concerns(entry));
+    await restoreEntries(load, except(round, substituted));
+    if (substituted.length > 0) await substitute?.run(load, substituted);
+    await repair.run();
   }
-  await flush();
+}
+
+/**
+ * Puts each entry into the earliest round that is possible. So the number of rounds, each of which reads the whole archive and the
+ * catalog, depends on the longest chain of dependencies, and not on the number of schemas.
+ */
+function inRounds({ entries, substitute }: Load, repair: PathRepair): readonly Entries[] {
+  const namedBy = nameFinder(entries);
+  const rounds: ArchiveEntry[][] = [];
+  /** The first round in which an entry exists, and the first in which it has its search paths too. */
+  const placed = new Map<string, { exists: number; isRepaired: number }>();
+  for (const entry of entries.filter((each) => each.section === 'pre-data' && !isLate(each))) {
+    const needed = [...entry.needs, ...namedBy(entry).map(({ id }) => id)].flatMap((id) => placed.get(id) ?? []);
+    const latest = (key: 'exists' | 'isRepaired'): number => needed.reduce((max, it) => Math.max(max, it[key]), 0);
+    const round = latest(entry.type === 'TABLE' && EVALUATES.test(entry.sql) ? 'isRepaired' : 'exists');
+    const exists = substitute?.concerns(entry) === true ? round + 1 : round;
+    const isRepaired = Math.max(exists, latest('isRepaired'), repair.concerns(entry) ? round + 1 : 0);
+    placed.set(entry.id, { exists, isRepaired });
+    (rounds[round] ??= []).push(entry);
+  }
+  return rounds;
 }
 
 /**
@@ -49,15 +67,18 @@ export async function createTables(load: Load, repair: PathRepair): Promise<void
 export async function completeTables(load: Load, afterIndexes?: () => Promise<void>): Promise<readonly Unfinished[]> {
   const entries = load.entries.filter((entry) => isLate(entry) && entry.type !== 'MATERIALIZED VIEW DATA');
   const indexes = entries.filter(isPlainIndex);
+  const comparisons = hiddenComparisons(load.entries);
   const deferred = withDependents(entries, [
     ...indexes,
+    ...comparisons,
     ...entries.filter(({ type }) => type === 'ROW SECURITY' || type === 'EVENT TRIGGER'),
   ]);
   await restoreInParallel(load, except(entries, deferred));
+  await loadComparisons(load, comparisons);
   const failures = await buildIndexes(load, indexes);
   await afterIndexes?.();
   const failed = indexes.filter(({ id }) => failures.has(id));
-  await restoreEntries(load, except(deferred, indexes, withDependents(deferred, failed)));
+  await restoreEntries(load, except(deferred, indexes, comparisons, withDependents(deferred, failed)));
   return indexScripts(deferred, failed).map(({ index, sql }) => ({
     name: entryName(index),
     reason: failures.get(index.id) ?? '',
@@ -67,7 +88,12 @@ export async function completeTables(load: Load, afterIndexes?: () => Promise<vo
 
 async function buildIndexes(load: Load, indexes: Entries): Promise<Failures> {
   const { jobs, failures = new Map<string, string>() } = load;
-  const items = chunksOf(indexes, Math.max(1, Math.ceil(indexes.length / (jobs * INDEX_RUNS_PER_JOB))));
+  if (indexes.length === 0) return failures;
+  const [size] = await asSuperuser(load.target, (query) =>
+    query('select pg_database_size($1::name) as bytes', [load.database]),
+  );
+  const runsPerJob = Math.min(INDEX_RUNS_PER_JOB, Math.ceil(Number(size?.['bytes']) / BYTES_PER_INDEX_RUN / jobs));
+  const items = chunksOf(indexes, Math.ceil(indexes.length / (jobs * runsPerJob)));
   await inParallel(load.target, { items, jobs }, async (target, queue) => {
     for (const chunk of queue) await restoreEntries({ ...load, target, failures }, chunk);
   });
@@ -80,8 +106,9 @@ export function indexScripts(
   indexes: Entries,
 ): readonly { readonly index: ArchiveEntry; readonly sql: string }[] {
   const scripts = indexes.map((index) => ({ index, sql: index.sql }));
+  const positions = new Map(indexes.map(({ id }, at) => [id, at]));
   for (const { needs, sql } of except(withDependents(entries, indexes), indexes)) {
-    const script = scripts.findLast(({ index }) => needs.includes(index.id));
+    const script = scripts[Math.max(-1, ...needs.map((id) => positions.get(id) ?? -1))];
     if (script !== undefined && sql !== '') script.sql += `\n${sql}`;
   }
   return scripts;

@@ -1,4 +1,5 @@
 // Selects what the database's owner loads from an archive: all but what exists already, and what only a superuser could create.
+import { identifier } from '../../../core/model/sql-quote.ts';
 import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
 import { type Archive, type Entries, except, withDependents } from '../load/archive.ts';
 import type { Load } from '../load/run.ts';
@@ -32,21 +33,29 @@ export async function selectEntries(
 ): Promise<Selection> {
   const omitted = withDependents(entries, omittedEntries(entries), ({ text }) => /^(VIEW|COMMENT) /.test(text));
   const excluded = [AUTH_USER, ...(entries.some(({ text }) => text.trim() === 'EXTENSION - pg_cron') ? ['cron'] : [])];
-  const existing = await asOwner(target, loader, (query) => query('select nspname from pg_namespace'));
+  const existing = await asOwner(target, loader, (query) =>
+    query("select nspname, pg_has_role(nspowner, 'usage') as owned from pg_namespace"),
+  );
+  const foreign = existing.flatMap(({ nspname, owned }) => (owned === true ? [] : String(nspname)));
+  // With --exclude-schema, pg_restore would skip each comment whose object is not loaded in the same run.
   const skipped = [
     'EXTENSION ',
     'COMMENT - EXTENSION ',
     ...[...excluded, ...existing.map(({ nspname }) => String(nspname))].map((name) => `SCHEMA - ${name} `),
-    ...excluded.map((name) => `COMMENT - SCHEMA ${name} `),
+    ...[...excluded, ...foreign].flatMap((name) => [name, identifier(name)]).map((name) => `COMMENT - SCHEMA ${name} `),
+    ...excluded.flatMap((name) => [`TABLE DATA ${name} `, `SEQUENCE SET ${name} `]),
   ];
   return {
     target,
     path,
     jobs,
-    entries: except(entries, omitted).filter(({ text }) => !skipped.some((start) => text.startsWith(start))),
+    entries: except(entries, omitted).filter(
+      ({ text, schema }) => !excluded.includes(schema) && !skipped.some((start) => text.startsWith(start)),
+    ),
     database: loader.name,
     client: clientOf(loader.place),
-    options: [...restoreOptions(loader), ...excluded.map((name) => `--exclude-schema=${name}`)],
+    options: restoreOptions(loader),
+    role: loader.owner,
     omitted: omitted
       .filter(({ text }) => !/^(COMMENT|USER MAPPING|PUBLICATION TABLES?) /.test(text))
       .map(({ text }) => text.replaceAll(/ -(?= )| \S*$/g, '')),

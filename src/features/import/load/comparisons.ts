@@ -1,0 +1,73 @@
+// Loads the triggers and policies that compare values without naming an operator, as IS DISTINCT FROM does. pg_dump cannot write
+// the operator's schema there, so a restore fails on ltree, and silently compares citext as text.
+//
+// The extension's schema must not be in a superuser's search path, because other roles may have created objects in it. Instead, the
+// extensions' equality operators move to a schema of ours for a moment. What is created meanwhile refers to them by their OIDs.
+import { identifier } from '../../../core/model/sql-quote.ts';
+import type { Query } from '../../feature.ts';
+import { selectRows } from '../../query.ts';
+import { extensionOf } from '../source/survey.ts';
+import { asSuperuser } from '../target.ts';
+import type { Entries } from './archive.ts';
+import { type Load, restoreEntries } from './run.ts';
+import { runEntries } from './statements.ts';
+
+export interface BorrowedOperators {
+  /** The statements that move the operators into `OPERATOR_SCHEMA`, and those that move them back. */
+  readonly borrow: string;
+  readonly giveBack: string;
+  /** Adjusts the places where a statement does name their schema. */
+  readonly adjust: (sql: string) => string;
+}
+
+export const OPERATOR_SCHEMA = 'kornak_restore_operators';
+
+const HIDES_OPERATOR = / IS DISTINCT FROM |NULLIF\(|CASE [^\n]|JOIN .* USING \(/;
+const OPERATORS = `select distinct on (oprleft, oprright) oprnamespace::regnamespace::text as schema,
+    format('(%s, %s)', oprleft::regtype, oprright::regtype) as arguments
+  from pg_operator o where oprname = '=' and oprkind = 'b' and oprnamespace <> 'pg_catalog'::regnamespace and ${extensionOf('o')} is not null`;
+const QUALIFIED_OR_QUOTED = /OPERATOR\(("(?:[^"]|"")+"|\w+)\.=\)|'[^']*'|"[^"]*"/g;
+
+/** One that needs an operator of the user's is left to pg_restore, because `adjust` could not tell that from an extension's. */
+export function hiddenComparisons(entries: Entries): Entries {
+  const operators = new Set(entries.flatMap(({ id, type, name }) => (type === 'OPERATOR' && name === '=' ? id : [])));
+  return entries.filter(
+    ({ type, sql, needs }) =>
+      /^(TRIGGER|POLICY)$/.test(type) && HIDES_OPERATOR.test(sql) && !needs.some((id) => operators.has(id)),
+  );
+}
+
+/** Undefined if no extension of this database has such an operator. */
+export async function readOperators(query: Query): Promise<BorrowedOperators | undefined> {
+  const operators = await selectRows<{ schema: string; arguments: string }>(query, OPERATORS);
+  if (operators.length === 0) return undefined;
+  const own = identifier(OPERATOR_SCHEMA);
+  return {
+    borrow: [
+      `CREATE SCHEMA ${own}; GRANT USAGE ON SCHEMA ${own} TO PUBLIC;`,
+      ...operators.map((it) => `ALTER OPERATOR ${it.schema}.= ${it.arguments} SET SCHEMA ${own};`),
+    ].join('\n'),
+    giveBack: [
+      ...operators.map((it) => `ALTER OPERATOR ${own}.= ${it.arguments} SET SCHEMA ${it.schema};`),
+      `DROP SCHEMA ${own};`,
+    ].join('\n'),
+    adjust: (sql) =>
+      sql.replaceAll(QUALIFIED_OR_QUOTED, (text, schema?: string) =>
+        operators.some((it) => it.schema === schema) ? `OPERATOR(${own}.=)` : text,
+      ),
+  };
+}
+
+/** The database must not be in use. If this throws, it is left with the operators in the wrong schema, and must be dropped. */
+export async function loadComparisons(load: Load, entries: Entries): Promise<void> {
+  if (entries.length === 0) return;
+  const { target, database } = load;
+  const operators = await asSuperuser(target, readOperators, database);
+  if (operators === undefined) return restoreEntries(load, entries);
+  const run = (statements: string): Promise<unknown> =>
+    asSuperuser(target, (query) => query(`SET LOCAL synchronous_commit = local; ${statements}`), database);
+  await run(operators.borrow);
+  const adjusted = entries.map((entry) => ({ ...entry, sql: operators.adjust(entry.sql) }));
+  await runEntries(load, adjusted, OPERATOR_SCHEMA);
+  await run(operators.giveBack);
+}
