@@ -1,0 +1,106 @@
+// Which functions keep a search path after a restore, and which path a superuser's session gets.
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { describeVersions } from '../../support/postgres-versions.ts';
+import { definitionsOf, startWithDatabase } from '../../support/round-trip.ts';
+
+const COPIES = [{ as: 'copy' }, { as: 'staging', owner: 'stage' }];
+const FIXED =
+  "select string_agg(proname, ' ' order by proname) as value from pg_proc where oid >= 16384 and proconfig is not null";
+
+/** The name of each function says whether it needs a path. Each is called by an index on the column with its parameter's type. */
+const INDEXED = [
+  ['no_text', 'label text', "select $1 = 'new' or $1 like 'a%' or replace($1, 'a', 'b') <> 'items' || 'a note'"],
+  ['no_varchar', 'short varchar', "select $1 in ('a', 'b') -- not like items"],
+  ['no_enum', 'mood mood', "select mood = 'ok'"],
+  ['no_number', 'id int', 'select id % 2 = 0 and id+1>-1'],
+  ['no_qualified', 'label text', "select public.no_text($1) and $1 = 'x'"],
+  ['yes_citext', 'email citext', "select $1 = 'A@B'"],
+  ['yes_like', 'email citext', "select $1 like 'A%'"],
+  ['yes_domain', 'address address', "select $1 is distinct from 'A@B'"],
+  ['yes_cast', 'label text', "select $1::public.citext in ('A@B')"],
+  ['yes_result', 'label text', "select strpos(public.folded($1), 'A') = 1"],
+  ['yes_callee', 'label text', 'select public.yes_cast($1)'],
+  ['yes_row', 'pair pair', "select ($1).email = 'A@B'"],
+  ['yes_similar', 'label text', "select $1 % 'a@b'"],
+  ['yes_array', 'numbers int[]', 'select $1 @> array[1]'],
+] as const;
+
+describeVersions([15, 18], 'on PostgreSQL %i', (version) => {
+  test('a function keeps a path only if a name could resolve differently, and maintenance runs it', async () => {
+    const { server, as, dump, restore } = await startWithDatabase(version);
+    const indexed = INDEXED.map(
+      ([name, parameter, body]) => `create function ${name}(${parameter}) returns bool immutable language sql
+        set search_path = public as $$${body}$$; create index on items (${name}(${parameter.split(' ')[0]}))`,
+    );
+    await as(
+      'app',
+      'shop',
+      `create extension citext; create extension hstore; create extension pg_trgm; create extension intarray;
+      create type mood as enum ('ok'); create domain address as citext; create type pair as (email citext);
+      create function folded(text) returns citext immutable language sql as 'select $1::public.citext';
+      create function checked(citext) returns bool immutable language sql as $$select $1 = 'A@B'$$;
+      create table items (id int, label text, short varchar, mood mood, email citext check (checked(email)), address address,
+        pair pair, numbers int[]);
+      insert into items values (1, 'a@b', 'a', 'ok', 'a@b', 'a@b', row('a@b'), '{1}'); ${indexed.join('; ')};
+      ${INDEXED.map(([name]) => `alter function ${name} reset all`).join('; ')}`,
+    );
+    const source = { dump: await dump('shop'), database: 'shop' };
+    const needing = INDEXED.flatMap(([name]) => (name.startsWith('yes') ? name : []));
+    for (const request of COPIES) {
+      const { notes = [] } = await restore({ ...source, ...request });
+      expect(await server.sql(FIXED, request.as)).toBe(needing.toSorted().join(' '));
+      const removal = /may be slower.*(ALTER ROUTINE .* RESET search_path)/.exec(notes.join('\n'))?.[1];
+      await server.sql(removal ?? 'no statement', request.as);
+      expect(await server.sql(FIXED, request.as)).not.toContain('yes_array');
+    }
+  });
+
+  test("triggers and policies compare with their extension's operator, and no superuser gets the schema in its path", async () => {
+    const { server, as, dump, restore } = await startWithDatabase(version, { parameters: { log_statement: 'all' } });
+    await as(
+      'app',
+      'shop',
+      `create extension ltree; create extension citext;
+      create table folders (id int primary key, path ltree, email citext); insert into folders values (1, 'a.b', 'A');
+      create function moved() returns trigger language plpgsql as 'begin return new; end';
+      create trigger "on move" after update on folders for each row
+        when (old.path is distinct from new.path and not new.path = 'top' and new.email <> 'OPERATOR(public.=)') execute function moved();
+      create trigger renamed after update on folders for each row when (old.email is distinct from new.email) execute function moved();
+      alter table folders disable trigger renamed; comment on trigger renamed on folders is 'off';
+      create policy visible on folders using (nullif(path, 'hidden') is not null)`,
+    );
+    const source = { dump: await dump('shop'), database: 'shop' };
+    const shape = async (database: string) =>
+      (await definitionsOf(server, database, '--no-owner', '--no-acl')).filter(
+        (entry) => !entry.startsWith('-- Name: public;'),
+      );
+    const before = await shape('shop');
+    for (const request of COPIES) {
+      await restore({ ...source, ...request });
+      expect(await shape(request.as)).toEqual(before);
+    }
+    await server.sql('drop table folders', 'shop');
+    await restore({ ...source, table: 'folders', as: 'folders' });
+    expect(await shape('shop')).toEqual(before);
+    await restore({ ...source, table: 'folders', as: 'other' });
+    expect(await server.sql('select count(*) as value from pg_policy', 'shop')).toBe('2');
+    expect(await server.sql("select 'a'::ltree operator(public.=) 'a' as value", 'shop')).toBe('true');
+    expect(readFileSync(`${server.dir}/log`, 'utf8')).not.toMatch(/SET search_path (=|TO) [^;\n]*public/);
+  });
+});
+
+test("a superuser's materialized view is filled without what another role has put into the path", async () => {
+  const { server, as, dump, restore } = await startWithDatabase(15);
+  await as(
+    'app',
+    'shop',
+    `create table orders as select 1 as id; create function total() returns bigint language sql as 'select count(*) from orders';
+    create function whoami() returns text language sql as 'select session_user::text'; create materialized view mine as select whoami() as value`,
+  );
+  await server.sql("create materialized view totals as select total(), current_setting('search_path') as path", 'shop');
+  await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
+  expect(await server.sql('select total || path as value from totals', 'copy')).toBe('1""');
+  expect(await server.sql('table mine', 'copy')).toBe('app');
+  expect(await server.sql(FIXED, 'copy')).toBe('null');
+});
