@@ -8,6 +8,7 @@ import { type ProductName, PRODUCTS } from '../src/local/cluster/product.ts';
 import { CRASH_IDS, measureCrashes } from './crash/measure.ts';
 import { crashTables } from './crash/tables.ts';
 import { measureDrivers } from './drivers.ts';
+import { DUMP_PARTS, measureDumpRestore } from './dump/measure.ts';
 import { measureFailover, START } from './failover/measure.ts';
 import { FAULTS } from './failover/faults.ts';
 import { GROWTH_PARTS, measureGrowth } from './growth/measure.ts';
@@ -53,6 +54,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- buffer-list [--sizes 64 (GB of shared buffers)]
        npm run bench -- table-checks [--sizes 10000]
        npm run bench -- import   [--runs N] [--sizes 200,2048 (MB)]
+       npm run bench -- dump-restore [--runs N] [--only ${DUMP_PARTS.join(',')}] [--sizes N,N]
        npm run bench -- report
 Starts clusters on this machine, measures them and removes them. Results are appended to --journal (build/bench/runs.jsonl).
 report turns the journal's failover runs into build/bench/report.md. --json FILE also writes the results of this run to FILE.
@@ -291,6 +293,14 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   'buffer-list': () => measureBufferList({ sizes: sizes([64]), journal, say }),
   'table-checks': () => measureTableChecks({ sizes: sizes([10_000]), journal, say }),
   import: () => measureImport({ sizes: sizes([200, 2048]), runs, journal, say }),
+  'dump-restore': () =>
+    measureDumpRestore({
+      only: faults(DUMP_PARTS),
+      sizes: values.sizes === undefined ? undefined : sizes([]),
+      runs: count(values.runs ?? '2', '--runs'),
+      journal,
+      say,
+    }),
   report: () => writeReport(values.journal, REPORT_FOLDER),
 };
 
