@@ -13,3 +13,22 @@ export function followTask<Result>(
 ): Promise<Result> {
   return awaitTask(session, { member, endpoint, started }, session.terminal);
 }
+
+/** Prints `notice` if Ctrl-C ends this process during `work`. The process still ends by that signal, so a calling script stops too. */
+export async function withInterruptNotice<T>(
+  { terminal }: Pick<Session, 'terminal'>,
+  notice: string,
+  work: () => Promise<T>,
+): Promise<T> {
+  const interrupted = (): void => {
+    terminal.progress(undefined);
+    terminal.talk(notice);
+    process.kill(process.pid, 'SIGINT');
+  };
+  process.once('SIGINT', interrupted);
+  try {
+    return await work();
+  } finally {
+    process.off('SIGINT', interrupted);
+  }
+}

@@ -5,6 +5,7 @@ import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { isOver } from '../../system/deadline.ts';
 import type { Query } from '../feature.ts';
 import { dropSubscriptions } from '../import/staging/staging.ts';
+import { dropLoader } from './interrupted.ts';
 import { type Released, releaseNames } from './returned-roles.ts';
 import { STAND_IN } from './roles.ts';
 import type { Context, Tools } from './tools.ts';
@@ -13,6 +14,7 @@ const PREFIX = 'kornak_dump_restore_';
 const CLEAN_UP_MS = 60_000;
 const SCRATCHES = `SELECT datname, oid IN (SELECT subdbid FROM pg_subscription) AS subscribes
   FROM pg_database WHERE datname ~ '^${PREFIX}[0-9a-f]{8}$'`;
+const LOADERS = `SELECT rolname FROM pg_roles WHERE rolname ~ '^${PREFIX}[0-9a-f]{8}$'`;
 const STAND_INS = `SELECT oid::regrole::text AS name FROM pg_roles r WHERE NOT rolcanlogin AND shobj_description(oid, 'pg_authid') = $1
   AND NOT EXISTS (SELECT FROM pg_shdepend WHERE refobjid = r.oid AND dbid <> 0)`;
 
@@ -58,9 +60,10 @@ export async function dropScratches(
       );
       if (subscribes === true) await sql(name, (query) => dropSubscriptions(query, name));
       await sql(undefined, (query) => query(`DROP DATABASE ${name}`));
-      await sql(undefined, (query) => query(`DROP ROLE IF EXISTS ${name}`));
     }
     return await sql<Released>(undefined, async (query) => {
+      for (const { rolname } of await query(LOADERS))
+        if (rolname === own || !isOver(tools.deadline)) await dropLoader(query, String(rolname));
       for (const { name } of await query(STAND_INS, [STAND_IN])) await query(`DROP ROLE ${String(name)}`);
       // A scratch database that is left belongs to another restore, which needs the names.
       return (await query(SCRATCHES)).length > 0 ? new Map<string, null>() : releaseNames(query, created);

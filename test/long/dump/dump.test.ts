@@ -1,8 +1,12 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import type { Dump, DumpRestored } from '../../../src/features/dump/status.ts';
 import { DEBIAN_BIN_DIR } from '../../../src/local/cluster/product.ts';
+import { labEnvironment } from '../../../src/local/process/launch.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
 import { newClient } from '../../../src/local/writer/session.ts';
 import { LONG_LEASE, ownCluster, startMembers } from '../../support/cluster-fixtures.ts';
@@ -135,6 +139,35 @@ test("the manual's commands refresh a staging copy, remove a user's access, and 
   expect([code, await count('staging', '"Orders"')]).toEqual([1, 0]);
   await access('none');
   expect(await ctl(leader, ...refresh, '--dry-run')).not.toContain('tester');
+});
+
+test('Ctrl-C says that a refresh goes on, and the command that it names keeps the earlier copy', async () => {
+  const { leader, restore, count } = await withShop({});
+  await leader.sql('create role stage login');
+  await sqlIn(
+    leader,
+    SHOP,
+    `create function slow() returns bool language sql as $$select pg_sleep(600 * count(*)) is not null from pg_roles where rolname = 'slow'$$;
+    alter table customers add check (slow())`,
+  );
+  await ctl(leader, 'dump', 'create');
+  const copy = ['--database', SHOP, '--as', 'staging', '--owner', 'stage'];
+  await restore(...copy);
+  await sqlIn(leader, 'staging', 'create table drafts as select 1');
+  await leader.sql('create role slow');
+
+  const [program = '', ...args] = leader.product.ctl(leader.file, 'dump', 'restore', ...copy, '--replace', '--force');
+  const child = spawn(program, args, { env: labEnvironment({}) });
+  const [output, ended] = [text(child.stderr), once(child, 'exit')];
+  const sleeping = "select from pg_stat_activity where wait_event = 'PgSleep'";
+  await until('the rows are loading', async () => (await leader.sql(sleeping)).length > 0);
+  child.kill('SIGINT');
+
+  expect(await ended).toEqual([null, 'SIGINT']);
+  expect(await output).toContain('goes on, and will drop the earlier copy "staging"');
+  await ctl(leader, ...(/To cancel it: kornakctl (.*)/.exec(await output)?.[1] ?? '').split(' '), '--force');
+  expect(await leader.sql(sleeping)).toEqual([]);
+  expect(await count('staging', 'drafts')).toBe(1);
 });
 
 test('the schedule follows the leader, and retention keeps the newest dumps', async () => {

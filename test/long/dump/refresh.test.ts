@@ -116,3 +116,56 @@ describeVersions([15, 18], 'a refresh on PostgreSQL %i', (version) => {
     expect(await as('reader', 'shop', WEEK)).toBe('1');
   });
 });
+
+describeVersions([15, 18], 'on PostgreSQL %i', (version) => {
+  /** A restore under the name of the dropped `shop` stops just before its rename, and never cleans up. */
+  async function killedOnShop() {
+    const lab = await start(version);
+    await lab.createUser('second', { database: 'shop', access: 'owner' });
+    await lab.server.sql('drop database shop');
+    const wrong = { dump: await lab.dump('staging'), database: 'staging', as: 'shop', owner: 'stage' };
+    await new Promise<void>((stopped, failed) => {
+      lab.restore(wrong, { ...TASK, passPointOfNoReturn: () => new Promise(() => stopped()) }).catch(failed);
+    });
+    const scratch = await lab.server.sql("select datname as value from pg_database where datname ~ '^kornak_dump'");
+    return { ...lab, wrong, scratch };
+  }
+
+  test.each(['after', 'before'])(
+    "a restore that is killed %s it has created its database leaves a dropped one's users for the next",
+    async (when) => {
+      const { server, as, restore, request, scratch } = await killedOnShop();
+      if (when === 'before') await server.sql(`drop database ${scratch} with (force)`);
+
+      await restore({ dump: request.dump, database: 'shop', as: 'shop' });
+
+      for (const user of ['app', 'second', 'reader']) expect(await as(user, 'shop', WEEK)).toBe('1');
+      await expect(as('stage', 'shop', WEEK)).rejects.toMatchObject({ code: '42501' });
+      expect(await server.sql("select count(*) as value from pg_roles where rolname ~ '_old_'")).toBe('0');
+      expect(await server.sql(LEFTOVERS)).toBe('0');
+    },
+  );
+
+  test("a killed restore that is repeated admits none of the dropped database's users", async () => {
+    const { as, restore, wrong } = await killedOnShop();
+
+    expect((await restore(wrong)).notes?.join()).toContain('reader (read-only)');
+
+    expect(await as('stage', 'shop', WEEK)).toBe('1');
+    for (const user of ['app', 'second', 'reader'])
+      await expect(as(user, 'shop', WEEK)).rejects.toMatchObject({ code: '42501' });
+  });
+
+  test('a database that has taken the name since a killed restore keeps its users', async () => {
+    const { server, as, restore, request, change, createUser, scratch } = await killedOnShop();
+    await server.sql(`drop database ${scratch} with (force)`);
+    await change({ kind: 'create-database', name: 'shop' });
+    await createUser('newcomer', { database: 'shop', access: 'read-only' });
+
+    await restore({ dump: request.dump, database: 'shop', as: 'earlier' });
+
+    await as('newcomer', 'shop');
+    await expect(as('reader', 'shop')).rejects.toMatchObject({ code: '42501' });
+    expect(await server.sql(LEFTOVERS)).toBe('0');
+  });
+});

@@ -26,7 +26,7 @@ export function noRelease(catalog: Catalog): Release {
   return { catalog, statements: [], undo: [], finish: [], warnings: [] };
 }
 
-function rename(from: string, to: string): readonly string[] {
+export function renameRole(from: string, to: string): readonly string[] {
   return [`ALTER ROLE ${identifier(from)} RENAME TO ${identifier(to)}`, renameInSettings(from, to)];
 }
 
@@ -78,8 +78,8 @@ export function releaseName(database: string, catalog: Catalog, named: readonly 
     .map((role) => ({ ...role, memberOf: role.memberOf.filter((name) => !groups.some((it) => it.name === name)) }));
   return {
     catalog: { ...catalog, roles },
-    statements: groups.flatMap((group) => rename(group.name, aside(group))),
-    undo: groups.flatMap((group) => rename(aside(group), group.name)),
+    statements: groups.flatMap((group) => renameRole(group.name, aside(group))),
+    undo: groups.flatMap((group) => renameRole(aside(group), group.name)),
     finish: [
       ...separateOwners(database, groups, catalog),
       ...(isUsed ? [] : groups.map((group) => `DROP ROLE ${identifier(aside(group))}`)),

@@ -29,7 +29,7 @@ export function createGroup(database: string, access: GroupAccess): readonly str
 export function groupOf({
   name,
   comment,
-}: Role): { readonly database: string; readonly access: GroupAccess } | undefined {
+}: Pick<Role, 'name' | 'comment'>): { readonly database: string; readonly access: GroupAccess } | undefined {
   const access = GROUPS.find((each) => comment === groupComment(each) && name.endsWith(SUFFIXES[each]));
   return access && { database: name.slice(0, -SUFFIXES[access].length), access };
 }

@@ -6,7 +6,7 @@ import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { awaitTask, callFeature } from '../../../client/feature-client.ts';
 import type { TaskRecord } from '../../../core/model/task.ts';
 import { sizeText } from '../../../core/model/units.ts';
-import { followTask } from '../../../ctl/follow-task.ts';
+import { followTask, withInterruptNotice } from '../../../ctl/follow-task.ts';
 import { rowsFormat } from '../../../ctl/output/format.ts';
 import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
@@ -15,6 +15,7 @@ import type { Session } from '../../../ctl/session.ts';
 import { DUMP_ERRORS } from '../../../errors/features/dump.ts';
 import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { shellCommand } from '../../../system/shell-quote.ts';
 import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
 import { ADMIN_API } from '../../admin/api.ts';
 import { getAdmin } from '../../admin/cli/admin-client.ts';
@@ -148,8 +149,17 @@ async function runRestore(named: string | undefined, flags: RestoreFlags, sessio
     await confirmPlan({ declined }, flags, session.terminal);
   }
   const task = await callFeature(session, member, { ...DUMP_API.restore, body: checkedRestore(body) });
-  const result = await followRestore(session, member, task);
+  const result = await withInterruptNotice(session, interruptNotice(task, request, named), () =>
+    followRestore(session, member, task),
+  );
   return print(session, flags, result, restoredText(result));
+}
+
+function interruptNotice({ id }: TaskRecord, request: DumpRestoreRequest, cluster: string | undefined): string {
+  const command = (action: string): string =>
+    shellCommand('kornakctl', 'operations', action, id, ...(cluster === undefined ? [] : ['--cluster', cluster]));
+  const effect = request.replace === true ? `, and will drop the earlier copy "${withPlainName(request).as}"` : '';
+  return `The restore goes on${effect}.\nTo cancel it: ${command('cancel')}\nTo see its result: ${command('follow')}`;
 }
 
 /** A warning gets a line of its own, because the progress line does not stay. */
