@@ -1,7 +1,14 @@
 // Takes a generated database through pg_restore and through each of our loads, and lists where ours are worse.
 import { rmSync } from 'node:fs';
 import { Chance } from '../../../sim/time/chance.ts';
+import { shellWords } from '../../../src/config/values/shell-words.ts';
 import { identifier } from '../../../src/core/model/sql-quote.ts';
+import type { DumpRestoreRequest } from '../../../src/features/dump/request.ts';
+import type { DumpRestored } from '../../../src/features/dump/status.ts';
+import type { ImportRequest, ImportResult } from '../../../src/features/import/api.ts';
+import { cleanUpImport } from '../../../src/features/import/end.ts';
+import { finishImport } from '../../../src/features/import/follow/finish.ts';
+import { dropDatabase } from '../../../src/features/import/staging/staging.ts';
 import { startImport } from '../../../src/features/import/start.ts';
 import { errorText } from '../../../src/features/query.ts';
 import { LEFTOVERS, targetOn } from '../imports.ts';
@@ -28,6 +35,8 @@ const LEFT_OUT = /^(OWNER OF|ACL|DEFAULT ACL|EVENT TRIGGER|PUBLICATION|COMMENT -
 /** What a table loses under a new name. */
 const TIES = /^(FOREIGN KEYS|TRIGGERS|RULES|STATISTICS)$/;
 const ADDED_PATH = /^ +SET search_path TO .*\n/m;
+const UPDATES = `select format('update only %s set %2$I = %2$I', c.oid::regclass, attname) as text
+  from pg_class c join pg_attribute on attrelid = c.oid and attnum = 2 where c.oid >= 16384 and relkind = 'r'`;
 const TABLES = `select oid::regclass::text as name from pg_class where oid >= 16384 and relkind in ('r', 'm')`;
 
 /** The table comes last, because it changes the original. */
@@ -36,7 +45,14 @@ export type Load = keyof typeof CHECKS;
 export const LOADS = Object.keys(CHECKS) as readonly Load[];
 
 export function startOracle(version: number, onEnd?: OnEnd): Promise<LoginServer> {
-  const parameters = { archive_mode: 'off', autovacuum: 'off', full_page_writes: 'off', max_wal_size: '64MB' };
+  const parameters = {
+    archive_mode: 'off',
+    autovacuum: 'off',
+    full_page_writes: 'off',
+    max_wal_size: '64MB',
+    wal_level: 'logical',
+    wal_retrieve_retry_interval: '200ms',
+  };
   return startLoginServer(version, { parameters, onEnd });
 }
 
@@ -46,6 +62,7 @@ export async function checkSeed(lab: LoginServer, seed: number, loads = LOADS): 
   const script = generate(seed);
   await createOriginal(lab, script);
   const source = { dump: await lab.dump(DATABASE), database: DATABASE };
+  for (const statement of script.repairs) await inDatabase(server, DATABASE, (query) => query(statement));
   const original = await factsOf(server, DATABASE, script.probes);
   const reference = await referenceOf(lab, script);
   const problems: string[] = [];
@@ -62,15 +79,18 @@ async function createOriginal(lab: LoginServer, { statements }: Script): Promise
   const { server } = lab;
   rmSync(`${server.dir}/demo`, { recursive: true, force: true });
   await inDatabase(server, 'postgres', async (query) => {
-    const drops =
-      await query(`select format('drop database %I with (force)', datname) as text from pg_database where oid >= 16384
-      union all select format('drop role %I', rolname) from pg_roles where oid >= 16384`);
-    for (const { text } of drops) await query(String(text));
+    // The copy of a failed import goes first, because its subscription uses a slot.
+    for (const { name } of await query('select datname as name from pg_database where oid >= 16384 order by oid desc'))
+      await dropDatabase(targetOn(server), String(name));
+    await query('drop schema if exists kornak_import cascade');
+    for (const { name } of await query('select oid::regrole::text as name from pg_roles where oid >= 16384'))
+      await query(`drop role ${String(name)}`);
     for (const name of GRANTEES) await query(`create role ${identifier(name)}`);
   });
   await lab.change({ kind: 'create-database', name: DATABASE });
   await lab.createUser(OWNER, { database: DATABASE, access: 'owner' });
   await lab.createUser('stage');
+  await server.sql(`alter role ${OWNER} replication`);
   await inDatabase(server, DATABASE, async (query) => {
     for (const statement of statements)
       await query(statement).catch((cause: unknown) => {
@@ -89,13 +109,28 @@ async function referenceOf({ server }: LoginServer, { probes }: Script): Promise
   return only(await factsOf(server, 'reference', probes), (key) => key !== 'ACL DATABASE');
 }
 
+/** If the dump's obstacle stops it, this adds the option that the error gives. */
+async function restore({ lab, source }: Trial, request: DumpRestoreRequest): Promise<DumpRestored> {
+  try {
+    return await lab.restore({ ...source, ...request });
+  } catch (error) {
+    const [, name = ''] = shellWords(/--exclude-object .*/.exec(errorText(error))?.[0] ?? '') ?? [];
+    if (!name.includes('obstacle')) throw error;
+    const advised = { ...source, ...request, exclude_objects: [name] };
+    const result = await lab.restore(advised);
+    if (result.notes?.join().includes(name) !== true)
+      throw new Error(`the result does not list ${name}`, { cause: error });
+    return result;
+  }
+}
+
 async function checkWhole(trial: Trial): Promise<Problems> {
-  const { notes = [] } = await trial.lab.restore({ ...trial.source, as: 'copy' });
+  const { notes = [] } = await restore(trial, { as: 'copy' });
   return compareCopy(trial, 'copy', notes, () => true);
 }
 
 async function checkStaging(trial: Trial): Promise<Problems> {
-  const { notes = [] } = await trial.lab.restore({ ...trial.source, as: 'staging', owner: 'stage' });
+  const { notes = [] } = await restore(trial, { as: 'staging', owner: 'stage' });
   return [
     ...(await compareCopy(trial, 'staging', notes, (key) => !LEFT_OUT.test(key) && !key.startsWith('GRANT '))),
     ...(await wrongRights(trial, 'staging', 'stage')),
@@ -104,13 +139,37 @@ async function checkStaging(trial: Trial): Promise<Problems> {
 
 async function checkImport(trial: Trial): Promise<Problems> {
   const { server } = trial.lab;
-  const url = `postgresql://${OWNER}@${encodeURIComponent(server.dir)}/${DATABASE}`;
-  const request = { url, password: OWNER, database: 'imported', jobs: 2, keep_grants: true };
-  const { notes } = await startImport(targetOn(server), request);
+  const canFollow =
+    server.version >= 16 && !trial.script.statements.some((text) => /lo_from_bytea|enable always/.test(text));
+  const { notes } = await (canFollow && trial.chance.happens(0.7)
+    ? followClone(trial)
+    : startImport(targetOn(server), importRequest(trial, DATABASE)));
   return [
     ...(await compareCopy(trial, 'imported', notes, (key) => !LEFT_OUT.test(key))),
     ...(await wrongRights(trial, 'imported', 'imported_owner')),
   ];
+}
+
+function importRequest({ lab }: Trial, source: string): ImportRequest {
+  const url = `postgresql://${OWNER}@${encodeURIComponent(lab.server.dir)}/${source}`;
+  return { url, password: OWNER, database: 'imported', jobs: 2, keep_grants: true };
+}
+
+/** Every row is written again while the import follows, so the subscription runs the tables' functions. The finish closes the source. */
+async function followClone(trial: Trial): Promise<ImportResult> {
+  const { server } = trial.lab;
+  const [target, step] = [targetOn(server), { database: 'imported' }];
+  await server.sql(`create database clone template ${DATABASE} owner ${OWNER}`);
+  await server.sql(`insert into pg_db_role_setting select (select oid from pg_database where datname = 'clone'), setrole, setconfig
+    from pg_db_role_setting join pg_database d on d.oid = setdatabase where datname = '${DATABASE}'`);
+  const started = await startImport(target, { ...importRequest(trial, 'clone'), follow: true });
+  await inDatabase(server, 'clone', async (query) => {
+    await query('set session_replication_role = replica');
+    for (const { text } of await query(UPDATES)) await query(String(text));
+  });
+  await finishImport(target, step);
+  await cleanUpImport(target, step);
+  return started;
 }
 
 async function compareCopy(
@@ -162,7 +221,8 @@ async function wrongRights({ lab }: Trial, database: string, owner: string): Pro
 }
 
 /** Restores a table under a new name, and then under its own, after the original was dropped or renamed. */
-async function checkTable({ lab, script, chance, source, original }: Trial): Promise<Problems> {
+async function checkTable(trial: Trial): Promise<Problems> {
+  const { lab, script, chance, original } = trial;
   const { server } = lab;
   const table = chance.pick(script.tables) ?? '';
   const probes = script.probes.filter((it) => it.table === table);
@@ -170,7 +230,7 @@ async function checkTable({ lab, script, chance, source, original }: Trial): Pro
   const run = (statement: string) => inDatabase(server, DATABASE, (query) => query(statement));
   const isKept = (key: string): boolean => !TIES.test(key);
 
-  const beside = (await lab.restore({ ...source, table })).table ?? '';
+  const beside = (await restore(trial, { table })).table ?? '';
   const copied = differences(only(shape, isKept), await shapeOf(server, DATABASE, beside));
   await run(`drop table ${beside} cascade`);
 
@@ -178,7 +238,7 @@ async function checkTable({ lab, script, chance, source, original }: Trial): Pro
   const isRenamed = chance.happens(0.4) && !/part_\d+"$/.test(table);
   await run(isRenamed ? `alter table ${table} rename to damaged` : `drop table ${table} cascade`);
   const before = await factsOf(server, DATABASE, []);
-  await lab.restore({ ...source, table, as: table });
+  await restore(trial, { table, as: table });
   const after = await factsOf(server, DATABASE, probes);
   const [isOld, isNew] = [(key: string) => before.has(key), (key: string) => after.has(key) && !before.has(key)];
   // A parent's rows and indexes are complete again once its partition is back.

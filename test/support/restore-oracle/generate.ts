@@ -3,6 +3,7 @@ import { Chance } from '../../../sim/time/chance.ts';
 import { identifier } from '../../../src/core/model/sql-quote.ts';
 import { EXTENSIONS } from './column-types.ts';
 import { evaluated } from './functions.ts';
+import { addObstacle, RARER_OBJECTS } from './rarer.ts';
 import { DATABASE, OWNER, Scope, type Script } from './script.ts';
 import { addCall, addTable, createIndex, type Table } from './tables.ts';
 
@@ -17,7 +18,7 @@ export function generate(seed: number): Script {
   const chance = new Chance(seed);
   const share = chance.oneOf(0, 0.3, 0.5, 0.8);
   const extensions = EXTENSIONS.filter(() => chance.happens(share));
-  const script: Script = { statements: [], closing: [], routines: [], probes: [], tables: [], extensions };
+  const script: Script = { statements: [], closing: [], repairs: [], routines: [], probes: [], tables: [], extensions };
   const [home, extensionSchema] = [
     chance.oneOf('public', 'public', 'core', 'Sales Dept'),
     chance.oneOf('public', 'ext'),
@@ -30,7 +31,7 @@ export function generate(seed: number): Script {
   for (const name of extensions) main.add(`create extension ${name} schema ${extensionSchema}`);
   if (schemas.length > 1) main.add(`alter database ${DATABASE} set search_path = ${path}`);
   for (const setting of SETTINGS) main.sometimes(0.15, `alter database ${DATABASE} set ${setting}`);
-  fill(main, 2, 4);
+  const tables = fill(main, 2, 4);
   main.repeat(0, 3, () => addLargeObject(main));
   const tenantSeed = chance.integer(0, 2 ** 30);
   for (let left = chance.oneOf(0, 0, 2, 3); left > 0; left -= 1) {
@@ -39,8 +40,13 @@ export function generate(seed: number): Script {
     addSchema(tenant, schema);
     fill(tenant, 1, 2);
   }
-  main.add(...script.closing.splice(0), 'reset session authorization');
-  addSuperuserObjects(main);
+  const superuserStatements = superuserObjects(main);
+  main.add(`set search_path = ${path}`);
+  const filled = tables.filter(({ rows }) => rows > 0);
+  for (const add of RARER_OBJECTS)
+    if (filled.length > 0 && chance.happens(0.2)) add(main, chance.pick(filled) as Table);
+  if (filled.length > 0 && chance.happens(0.15)) addObstacle(main, chance.pick(filled) as Table);
+  main.add(...script.closing.splice(0), 'reset session authorization', ...superuserStatements);
   return script;
 }
 
@@ -50,7 +56,7 @@ function addSchema(scope: Scope, schema: string): void {
   scope.sometimes(0.2, `alter default privileges in schema ${schema} grant select on tables to ${scope.grantee()}`);
 }
 
-function fill(scope: Scope, fewest: number, most: number): void {
+function fill(scope: Scope, fewest: number, most: number): readonly Table[] {
   scope.add(`set search_path = ${scope.path}`);
   const tables: Table[] = [];
   scope.repeat(fewest, most, () => {
@@ -58,6 +64,7 @@ function fill(scope: Scope, fewest: number, most: number): void {
     tables.push(table);
     scope.repeat(0, 2, () => scope.chance.oneOf(addViews, addViews, addReader, addSequence)(scope, table));
   });
+  return tables;
 }
 
 /** A chain of views, of which some are materialized. */
@@ -113,13 +120,13 @@ function addLargeObject(scope: Scope): void {
 }
 
 /** A staging copy and an import leave out the event trigger and the publication. */
-function addSuperuserObjects(scope: Scope): void {
+function superuserObjects(scope: Scope): readonly string[] {
   const routine = scope.qualifiedName('watch');
-  scope.sometimes(0.15, `create publication feed for table only ${scope.script.tables[0]}`);
-  scope.sometimes(
-    0.15,
+  const publication = [`create publication feed for table only ${scope.script.tables[0]}`];
+  const trigger = [
     `create function ${routine}() returns event_trigger language plpgsql as 'begin end'`,
     `create event trigger watch on ddl_command_end execute function ${routine}()`,
     "comment on event trigger watch is 'audit'",
-  );
+  ];
+  return [publication, trigger].filter(() => scope.chance.happens(0.15)).flat();
 }

@@ -30,6 +30,8 @@ export interface Script {
   readonly statements: string[];
   /** They run last. */
   readonly closing: string[];
+  /** They remove the objects that no restore can create, whose names have `obstacle`. They run after the dump. */
+  readonly repairs: string[];
   readonly routines: Routine[];
   readonly probes: Probe[];
   /** Qualified and quoted. */
