@@ -6,6 +6,8 @@ import { localProxyConfig } from '../../../src/client/connect/local-proxy.ts';
 import { recipeFor } from '../../../src/client/connect/recipe.ts';
 import { siteLosses } from '../../../src/core/explain/site-loss.ts';
 import { emptyStatus } from '../../../src/features/backup/report.ts';
+import { crowdingOf } from '../../../src/features/routing/crowding.ts';
+import type { ProxyStatus } from '../../../src/features/routing/status.ts';
 import { endpointsOf } from '../../../src/setup/render/endpoints-file.ts';
 import {
   chromiumMissing,
@@ -29,6 +31,7 @@ import {
   serveMock,
   withFeatures,
 } from '../../support/mock-dashboard.ts';
+import { sessionList } from '../../support/session-rows.ts';
 import { specOf } from '../../unit/setup/fixtures.ts';
 
 const USERS = [mockUser('alice', 'operator', 'secret')];
@@ -67,6 +70,28 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
       }
     }
   }
+
+  test('show a full PgBouncer, and who has filled it', async () => {
+    const cluster = withFeatures(new MockCluster());
+    const largestClientGroup = { count: 5_800, user: 'shop', database: 'shop', application: MARKUP };
+    const proxies = [100, 95, 10].map((clientsUsedPercent, index): ProxyStatus => {
+      const usage = { clientLimit: 6_000, clientsUsedPercent, largestClientGroup };
+      return { kind: 'pgbouncer', router: `pg${index + 1}`, address: '', state: 'ok', upstream: 'here', ...usage };
+    });
+    const crowded = proxies.flatMap((proxy) => crowdingOf(proxy, 90) ?? []);
+    cluster.routes['GET /kornak/routing/status'] = () => ({ proxies });
+    cluster.routes['GET /kornak/monitor/sessions'] = () => ({
+      ...sessionList(),
+      crowded_proxies: crowded.map(({ isFull, text }) => ({ is_full: isFull, summary: text })),
+    });
+    const { page } = await visit(cluster);
+    await page.locator('.node-critical').getByText('PgBouncer is full').waitFor();
+    await page.locator('.node-warning').getByText('PgBouncer is nearly full').waitFor();
+    await inspect(page, 'full-pooler-Overview');
+    await openPage(page, 'Sessions');
+    expect(await page.getByRole('alert').innerText()).toContain(`the application ${MARKUP}, as user shop`);
+    await inspect(page, 'full-pooler-Sessions');
+  });
 
   test('are accessible in both themes and on a phone while the cluster is healthy', async () => {
     const { page } = await visit(withFeatures(new MockCluster()));
