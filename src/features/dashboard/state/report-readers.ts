@@ -156,13 +156,16 @@ function proxyOf(proxy: ProxyStatus, percentMin: number): Proxy {
   if (state === 'offline') return { level: 'critical', text: `${name} is not reporting` };
   if (state === 'failing') return { level: 'critical', text: `${name} cannot be updated` };
   if (state !== 'ok') return { level: 'warning', text: `${name} holds clients` };
+  if (writesTo === undefined && upstream === undefined) return { level: 'critical', text: `${name} has no primary` };
   const crowding = crowdingOf(proxy, percentMin);
-  if (crowding?.isFull === true) return { level: 'critical', text: `${name} is full` };
-  if (crowding !== undefined) return { level: 'warning', text: `${name} is nearly full` };
-  if (writesTo !== undefined) return { level: 'ok', text: `${name} writes to ${writesTo}`, target: writesTo };
-  return upstream === undefined
-    ? { level: 'critical', text: `${name} has no primary` }
-    : { level: 'ok', text: `${name} through HAProxy` };
+  const route = writesTo === undefined ? {} : { target: writesTo };
+  if (crowding?.isFull === true) return { level: 'critical', text: `${name} is full`, ...route };
+  if (crowding !== undefined) return { level: 'warning', text: `${name} is nearly full`, ...route };
+  return {
+    level: 'ok',
+    text: `${name} ${writesTo === undefined ? 'through HAProxy' : `writes to ${writesTo}`}`,
+    ...route,
+  };
 }
 
 export function backupsOf(status: BackupStatus, events: readonly TimelineEntry[], now: number): Backups {

@@ -17,13 +17,14 @@ import { HOUR_MS, MINUTE_MS } from '../tiers.ts';
 import { entriesIn, type LogEntry } from './log-entries.ts';
 
 const SEVERITIES = new Set(['ERROR', 'FATAL', 'PANIC']);
+const ENGLISH = /^(LOG|ERROR|FATAL|PANIC|WARNING|NOTICE|INFO|DEBUG\d?)$/;
 /** These only follow another error, or are part of normal work. The agents and the proxies poll a server that starts or stops. */
 const IGNORED =
   /^(current transaction is aborted|canceling autovacuum task|the database system is |terminating (?!connection))|walreceiver|WAL stream|primary server|(?<!non-)replication/;
 /** Without a statement, the session was idle, as those of a pool are at a switchover. */
 const SESSION_ENDED = /^(terminating connection due to (administrator|idle-session)|connection to client lost)/;
 const MESSAGE_CHARS = 300;
-/** The server is asked for its language at most this often, and only while it logs more than LOG messages in English. */
+/** The server is asked for its language at most this often, and only while its log has entries that are not understood. */
 const LANGUAGE_MS = MINUTE_MS;
 /** A name in a rarer message may be a value that someone has quoted wrongly, so that message is not stored. */
 const REPEATED = { count: 5, withinMs: HOUR_MS, keysMax: 1_000 };
@@ -53,9 +54,9 @@ export class ErrorCounter {
   readonly #tail = new LogTail();
   readonly #found: LoggedErrors[] = [];
   #isReading = false;
-  #language:
-    | { readonly askedMs: number; readonly sample?: string; readonly translator?: Translator | undefined }
-    | undefined;
+  /** Undefined for English. */
+  #language: { readonly sample: string; readonly translator: Translator | undefined } | undefined;
+  #askedMs = -Infinity;
   #seen = { sinceMs: performance.now(), messages: new Map<string, number>() };
 
   constructor(member: LocalMember) {
@@ -88,22 +89,20 @@ export class ErrorCounter {
       path: join(stateDir, 'postgres.log'),
       format: 'stderr',
     };
-    const text = await this.#tail.next(path);
-    const translator = this.#language?.translator;
-    let entries = entriesIn(text, format, translator);
-    if (entries.some(({ severity }) => severity !== 'LOG')) await this.#learnLanguage();
-    if (this.#language?.translator !== translator) entries = entriesIn(text, format, this.#language?.translator);
-    this.#found.push(errorsIn(entries, agentRolesOf(this.#member)));
+    const entries = entriesIn(await this.#tail.next(path), format, this.#language?.translator);
+    const found = errorsIn(entries, agentRolesOf(this.#member));
+    this.#found.push(found);
+    // Some languages keep the English severities. The errors must not wait for an overloaded server's answer.
+    if ('other' in found.errors || entries.some(({ severity }) => !ENGLISH.test(severity))) void this.#learnLanguage();
   }
 
-  /** A server that does not answer is assumed to keep its language. */
+  /** A server that does not answer is assumed to keep its language. Never rejects. */
   async #learnLanguage(): Promise<void> {
-    const [known, askedMs] = [this.#language, performance.now()];
-    if (known !== undefined && askedMs - known.askedMs < LANGUAGE_MS) return;
+    if (performance.now() - this.#askedMs < LANGUAGE_MS) return;
+    this.#askedMs = performance.now();
     const language = await logLanguage(this.#member).catch(() => null);
-    if (language === null || language?.sample === known?.sample) this.#language = { ...known, askedMs };
-    else if (language === undefined) this.#language = { askedMs };
-    else this.#language = { askedMs, sample: language.sample, translator: errorTranslator(await catalogOf(language)) };
+    if (language === null || language?.sample === this.#language?.sample) return;
+    this.#language = language && { sample: language.sample, translator: errorTranslator(await catalogOf(language)) };
   }
 }
 
