@@ -5,6 +5,9 @@ import type { Incident } from '../options.ts';
 import { withMembers, withPostgres } from './altered-observation.ts';
 import type { Mutant } from './mutant.ts';
 
+/** No time limit ends a wait before the check does. */
+const NO_RESCUE_MS = 3_600_000;
+
 const PLAIN: Incident = {
   memberCount: 3,
   isStrict: false,
@@ -26,7 +29,7 @@ function mutant(
   return {
     name,
     without,
-    options: (options) => withIncident(options, { ...PLAIN, ...incident }),
+    options: (options) => withIncident({ ...options, primaryStartTimeoutMs: NO_RESCUE_MS }, { ...PLAIN, ...incident }),
     decide: (decide) => {
       const alter = altering();
       return (seen, memory) => decide(alter(seen), memory);
