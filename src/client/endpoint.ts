@@ -5,7 +5,7 @@ import type { FeatureName } from '../config/features/index.ts';
 import type { FeatureRequest } from '../core/model/feature-messages.ts';
 import type { TaskRecord } from '../core/model/task.ts';
 
-type DeepReadonly<T> = T extends object ? { readonly [Key in keyof T]: DeepReadonly<T[Key]> } : T;
+export type DeepReadonly<T> = T extends object ? { readonly [Key in keyof T]: DeepReadonly<T[Key]> } : T;
 
 /** The type of a response. Responses are checked and never transformed, so it is the schema's input. */
 export type Shape<Schema extends z.ZodType> = DeepReadonly<z.input<Schema>>;

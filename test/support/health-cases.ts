@@ -418,6 +418,19 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
       },
     },
   },
+  always_failing: {
+    a: {
+      facts: {
+        trends: {
+          minutes: [],
+          cores: 2,
+          breakages: [
+            { since_ms: NOW_MS, failures: 3, query: 'SELECT ?', database: 'shop', cause: 'It fails.', hint: '' },
+          ],
+        },
+      },
+    },
+  },
   application_silent: {
     a: {
       facts: {

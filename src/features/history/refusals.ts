@@ -38,7 +38,12 @@ const REASONS = {
   limit: {
     pattern: /^no more connections allowed|^client connections exceeded/,
     text: 'the limit on client connections was reached',
-    hint: 'Look for an application that leaks connections, or raise the limit of PgBouncer.',
+    hint: 'Run "kornakctl routing status", which names the largest group of clients. Restart an application that leaks connections, or raise the limit of PgBouncer.',
+  },
+  tls: {
+    pattern: /^SSL required/,
+    text: 'the client did not use TLS',
+    hint: "Turn TLS on again in the application's connection settings, with sslmode=verify-full.",
   },
   parameter: {
     pattern: /^unsupported startup parameter/,

@@ -1,6 +1,7 @@
 // When an application counts as locked out or silent, and whose work is the application's.
 import { expect, test } from 'vitest';
 import type { Series } from '../../../src/features/history/model.ts';
+import { ActingLogins } from '../../../src/features/history/record/acting-logins.ts';
 import { applicationWork } from '../../../src/features/history/record/application-work.ts';
 import { total } from '../../../src/features/history/series.ts';
 import {
@@ -19,11 +20,12 @@ type Step = readonly [minutes: number, work: Series, refusals?: Series];
 
 /** One character for each slice: `L` is locked out, `S` is silent, and `.` is neither. */
 function states(...steps: readonly Step[]): string {
-  let [applications, text] = [NO_APPLICATIONS, ''];
+  let [applications, text, lockedOutFor] = [NO_APPLICATIONS, '', 0];
   for (const [minutes, work, refusals = {}] of steps)
     for (let slice = 0; slice < 6 * minutes; slice += 1) {
-      const seen = { at: 10_000 * text.length, work, refusals, hasTrouble: text.endsWith('LLLLLLL') };
+      const seen = { at: 10_000 * text.length, work, refusals, hasTrouble: lockedOutFor >= 7 };
       const isLockedOut = total(lockouts(applications, seen)) > 0;
+      lockedOutFor = isLockedOut ? lockedOutFor + 1 : 0;
       applications = withObservation(applications, seen);
       text += isLockedOut ? 'L' : silentApplications(applications).length > 0 ? 'S' : '.';
     }
@@ -86,9 +88,47 @@ test.each<[string, Series, Series]>([
   ['half of the instances', { [SHOP]: 10 }, { [SHOP]: 100 }],
   ['an application that retries slowly', {}, { [SHOP]: 1 }],
   ['a log without the database', {}, { 'shop\t': 200 }],
-  ['a log without the user', {}, { '\tshop': 200 }],
 ])('a lockout lasts as long as its refusals: %s', (_, work, refusals) => {
   expect(states([1, BUSY], [3 * HOUR, work, refusals], [1, BUSY])).toMatch(/^\.{6}L+\.{6}$/);
+});
+
+const [UNKNOWN_USER, NO_NAME] = ['\tshop\t10.0.0.9\tuser\tpg1', '\t\t10.0.0.9\ttls\tpg1'];
+
+test.each([UNKNOWN_USER, NO_NAME])('refusals without a user count once the work has stopped for 40 s (%#)', (key) => {
+  expect(states([1, BUSY], [3 * HOUR, {}, { [key]: 200 }], [1, BUSY])).toMatch(/^\.{10}L+\.{6}$/);
+});
+
+test.each<[string, ...Step[]]>([
+  ['a migration that has finished', [HOUR, BUSY], [3, { ...BUSY, [JOB]: 500 }], [HOUR, BUSY, { [UNKNOWN_USER]: 1 }]],
+  [
+    'an exporter',
+    ...times(60, [5 / 6, BUSY], [1 / 6, { ...BUSY, [JOB]: 2 }]),
+    ...times(60, [5 / 6, BUSY, { [UNKNOWN_USER]: 1 }], [1 / 6, { ...BUSY, [JOB]: 2 }]),
+  ],
+  [
+    'a site with two pages a minute',
+    ...times(60, [1 / 6, { [SHOP]: 1.5 }], [2 / 6, {}]),
+    ...times(60, [1 / 6, { [SHOP]: 1.5 }, { [SHOP]: 2 }], [2 / 6, {}, { [SHOP]: 2 }]),
+  ],
+])('an old job does not lock out %s', (_, ...steps) => {
+  expect(states(...steps)).not.toContain('L');
+});
+
+test('an application that is off at weekends is reported once, and an outage at another time still is', () => {
+  const weeks = times(2, [5 * DAY, BUSY], [2 * DAY, {}]);
+  expect(states(...weeks, [2.5 * DAY, BUSY], [5, {}]).match(/S+/g)).toHaveLength(2);
+});
+
+test('the calls of a role count for the login that acts as it, until another login is seen', async () => {
+  const [logins, calls, second] = [new ActingLogins(), { [SHOP]: 20 }, 'shop_b\tshop'];
+  const unknown = logins.note(sessions(0, ['shop_b', 'shop', false]), calls, 0);
+  await logins.read(() => Promise.resolve([{ ...unknown[0], roles: ['shop'] }]), unknown, 0);
+  expect(logins.note([], calls, 1)).toEqual([]);
+  expect(logins.byLogin(calls)).toEqual({ [second]: 20 });
+  logins.note(sessions(0, ['shop_b', 'shop', false], ['shop', 'shop', false]), calls, 2);
+  expect(logins.byLogin(calls)).toEqual({ [SHOP]: 10, [second]: 10 });
+  logins.note(sessions(0, ['shop', 'shop', false]), calls, 3);
+  expect(logins.byLogin(calls)).toEqual(calls);
 });
 
 const sessions = (commits: number, ...all: readonly (readonly [string, string, boolean])[]) =>

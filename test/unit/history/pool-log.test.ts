@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { emptyLargeLog } from '../../../src/features/history/record/pool-refusals.ts';
+import { emptyLargeLog, poolRefusalsIn } from '../../../src/features/history/record/pool-refusals.ts';
 
 const TEXT = 'x'.repeat(1_000);
 
@@ -12,6 +12,20 @@ function fullFile() {
   writeFileSync(join(dir, 'file'), TEXT);
   return join(dir, 'file');
 }
+
+test("refusals without a name are reported, but not libpq's retry without TLS", () => {
+  const log = [
+    'shop/shop@10.0.0.5:4711 pooler error: SASL authentication failed',
+    '(nodb)/(nouser)@10.0.0.5:4712 pooler error: SSL required',
+    '(nodb)/(nouser)@10.0.0.6:4713 pooler error: SSL required',
+    '(nodb)/(nouser)@10.0.0.7:4714 pooler error: unsupported startup parameter: options',
+  ].map((line) => `2026-05-01 03:00:00.000 UTC [7] WARNING C-0x55d0: ${line}\n`);
+  expect(Object.keys(poolRefusalsIn(log.join(''), 'pg2', [{ key: 'shop\tshop' }]))).toEqual([
+    'shop\tshop\t10.0.0.5\tpassword\tpg2',
+    '\t\t10.0.0.6\ttls\tpg2',
+    '\t\t10.0.0.7\tparameter\tpg2',
+  ]);
+});
 
 test("PgBouncer's log is emptied when it reaches the limit", async () => {
   const path = fullFile();

@@ -173,6 +173,7 @@ test.each<[string, Load, Load]>([
     { queries: [...shop(10), queryUsage('copy', 200, 1_000)], counts: { pool_ms: 3e5 } },
   ],
   ['the loss of pg_stat_statements', { queries: shop(400, 40) }, uncounted(1_260, 4.8)],
+  ['workers that sleep between polls', CALM, { queries: shop(5), counts: { client_ms: 8e4 } }],
   ['a quiet night', CALM, IDLE],
   ['ten times the traffic', CALM, { queries: shop(4_000, 8) }],
   [

@@ -51,7 +51,7 @@ const OF_ONE_MACHINE: readonly ConditionName[] = [
   'tablespace_unhealthy',
   'checksum_failure',
 ];
-const OF_APPLICATIONS: readonly string[] = ['requests_failing/', 'application_silent/'];
+const OF_APPLICATIONS: readonly string[] = ['requests_failing/', 'always_failing/', 'application_silent/'];
 const NAMES = new Intl.ListFormat('en');
 
 export function overviewOf(sources: Sources): Overview {

@@ -1,7 +1,7 @@
 // The conditions that start from what the applications experience, whatever its cause. The leader's load history judges them.
 import { type Conditions, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
 import type { MemberFacts } from '../facts/member-facts.ts';
-import type { Silence, Trouble } from '../facts/trends.ts';
+import type { Breakage, Silence, Trouble } from '../facts/trends.ts';
 import { ctl, sessionCommands } from '../fixes.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { exhaustedSequences } from './schema.ts';
@@ -17,6 +17,17 @@ export const APPLICATION_CONDITIONS = {
     delay: 'none',
     heldWith: 'no_primary',
     detect: wholeCluster(troubleOnLeader),
+  },
+  always_failing: {
+    title: 'statement or login always fails',
+    severity: 'warning',
+    about: 'cluster',
+    hint: 'find out what has changed, such as a deploy, a migration or a password; "kornakctl logs" shows the errors',
+    hurtsClients: true,
+    // The failures have lasted two minutes already.
+    delay: 'none',
+    heldWith: 'no_primary',
+    detect: wholeCluster(breakagesOnLeader),
   },
   application_silent: {
     title: 'application silent',
@@ -56,7 +67,7 @@ function troubleOnLeader(snapshot: Snapshot): Symptoms {
       evidence: [`it began at ${timeText(sinceMs)}`],
       ...remedy,
       commands: [...commands, ctl('stats', 'load', snapshot.cluster, '--since', timeText(sinceMs))],
-      causes: [...OUTAGES, `connections_exhausted/${facts.member}`],
+      causes: [...OUTAGES, 'proxy_full/', `connections_exhausted/${facts.member}`],
     },
   ];
 }
@@ -70,6 +81,32 @@ function remedyFor({ hint, session }: Trouble, snapshot: Snapshot): Pick<Symptom
   return {
     ...(hint !== undefined && hint !== '' && { fix: hint }),
     ...(session && { commands: sessionCommands(snapshot.cluster, session.member, pid) }),
+  };
+}
+
+function breakagesOnLeader(snapshot: Snapshot): Symptoms {
+  const facts = leaderFacts(snapshot);
+  const { breakages = [], trouble } = facts?.trends ?? {};
+  // While requests fail, their alert says more.
+  if (facts === undefined || breakages === null || (trouble && breakages.length > 0)) return undefined;
+  return breakages.map((breakage) => breakageSymptom(breakage, facts.member, snapshot));
+}
+
+function breakageSymptom(breakage: Breakage, member: string, { cluster }: Snapshot): Symptom {
+  const { user, query, database, failures, cause, hint, since_ms: sinceMs } = breakage;
+  const place = database === '' ? `on ${member}` : `in database ${database} on ${member}`;
+  const summary =
+    query === undefined
+      ? `user ${user} has run nothing ${place} since logins began to fail at ${timeText(sinceMs)}. ${cause}`
+      : `a statement that regularly worked ${place} has failed on every call since ${timeText(sinceMs)}. ${cause} Statement: "${query}"`;
+  return {
+    summary,
+    member,
+    eventMs: sinceMs,
+    evidence: [`${failures} attempts have failed`],
+    ...(hint !== '' && { fix: hint }),
+    commands: [ctl('stats', 'load', cluster, '--since', timeText(sinceMs))],
+    causes: [...OUTAGES, 'writes_failing/', 'proxy_full/', `connections_exhausted/${member}`],
   };
 }
 
@@ -92,6 +129,6 @@ function silenceSymptom(silence: Silence, member: string, { cluster }: Snapshot)
     eventMs: sinceMs,
     evidence: [`it ran about ${Math.ceil(rate)} statements a second before`],
     commands: [ctl('probe', cluster), ctl('sessions', cluster, '--all')],
-    causes: [...OUTAGES, 'writes_failing/', 'virtual_ip_down/', 'proxy_failing/', 'proxy_full/'],
+    causes: [...OUTAGES, 'always_failing/', 'writes_failing/', 'virtual_ip_down/', 'proxy_failing/', 'proxy_full/'],
   };
 }

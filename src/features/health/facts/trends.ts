@@ -51,6 +51,20 @@ const SILENCE = z.object({
 });
 export type Silence = Shape<typeof SILENCE>;
 
+/** A statement or a login that regularly worked has failed at least three times, and has not worked since. */
+const BREAKAGE = z.object({
+  since_ms: z.number(),
+  failures: z.number(),
+  /** Absent for a login. */
+  query: z.string().optional(),
+  /** Absent for a statement. */
+  user: z.string().optional(),
+  database: z.string(),
+  cause: z.string(),
+  hint: z.string(),
+});
+export type Breakage = Shape<typeof BREAKAGE>;
+
 export const TRENDS = z.object({
   /** The machine's averages for each of the last 15 minutes, oldest first. There are fewer after a start. */
   minutes: z.array(
@@ -67,6 +81,8 @@ export const TRENDS = z.object({
   trouble: TROUBLE.nullish(),
   /** Null on a replica, and until the leader has seen the applications' work. Absent in Kornak 0.9. */
   silences: z.array(SILENCE).nullish(),
+  /** Null in the same cases. Absent in Kornak 0.10. */
+  breakages: z.array(BREAKAGE).nullish(),
 });
 export type Trends = Shape<typeof TRENDS>;
 

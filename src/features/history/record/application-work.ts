@@ -6,6 +6,7 @@ import type { Series } from '../model.ts';
 import { OWN_APPLICATIONS } from '../own-statements.ts';
 import { sum } from '../series.ts';
 import { SLICE_MS } from '../tiers.ts';
+import type { StatementResults } from './failing-statements.ts';
 
 /** What a slice has shown about the applications, besides what is stored. */
 export interface ApplicationActivity {
@@ -15,6 +16,7 @@ export interface ApplicationActivity {
   readonly refusals: Series;
   /** The number of errors whose message may be shown, by `detailKey(kind, message)`. */
   readonly messages: Series;
+  readonly statements?: StatementResults | undefined;
 }
 
 export interface WorkingSessions {

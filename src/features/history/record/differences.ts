@@ -78,6 +78,20 @@ export function differences(
   return { queries, otherMs, otherCalls, callers: callersIn(now, calls) };
 }
 
+/** The calls of a query by all users. `database` is its OID. */
+export function callsIn(reading: Buffer, queryId: bigint, database: number): number {
+  const entries = viewOf(reading);
+  let [low, high, calls] = [0, entries.byteLength / ENTRY_BYTES, 0];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (entries.getBigInt64(middle * ENTRY_BYTES) < queryId) low = middle + 1;
+    else high = middle;
+  }
+  for (let at = low * ENTRY_BYTES; at < entries.byteLength && entries.getBigInt64(at) === queryId; at += ENTRY_BYTES)
+    if (entries.getUint32(at + AT.database) === database) calls += entries.getFloat64(at + AT.calls);
+  return calls;
+}
+
 function callersIn(entries: DataView, calls: Float64Array): Differences['callers'] {
   const callers = new Map<number, Map<number, number>>();
   calls.forEach((count, index) => {

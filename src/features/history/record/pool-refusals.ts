@@ -9,7 +9,7 @@ import type { Feature, FeatureContext } from '../../feature.ts';
 import { errorText } from '../../query.ts';
 import { AdminConsole } from '../../routing/pgbouncer/console.ts';
 import type { Series } from '../model.ts';
-import { refusalKey, refusalReason } from '../refusals.ts';
+import { refusalKey, refusalReason, type RefusedLogin } from '../refusals.ts';
 import { added, top } from '../series.ts';
 import { refusalsOf } from '../trouble/applications.ts';
 import { knownApplications } from '../trouble/watch.ts';
@@ -24,7 +24,7 @@ const REPORTED_MAX = 20;
 /** Half of a slice, so that every slice gets a report. */
 const READ_MS = 5_000;
 const FIND_LOG_MS = 60_000;
-const POOLER_ERROR = /^[^[\n]*\[\d+\] WARNING C-\w+: ([^/\n]*)\/(.*)@(\S+):\d+ pooler error: (.*)$/gm;
+const POOLER_ERROR = /^[^[\n]*\[\d+\] WARNING C-\w+: ([^/\n]{0,128})\/(.{0,128})@(\S{1,128}):\d+ pooler error: (.*)$/gm;
 
 /** The applications' refused logins in a part of PgBouncer's log, by `refusalKey`. Any other name may be a misplaced password. */
 export function poolRefusalsIn(log: string, pooler: string, applications: readonly { readonly key: string }[]): Series {
@@ -35,11 +35,16 @@ export function poolRefusalsIn(log: string, pooler: string, applications: readon
     const reason = refusalReason(message);
     if (reason === undefined) return [];
     const address = host.startsWith('unix') ? '[local]' : host.replaceAll(/[[\]]/g, '');
-    return [{ [refusalKey({ user, database, address, reason, pooler })]: 1 }];
+    return [{ user, database, address, reason, pooler }];
   });
-  return Object.fromEntries(
-    top(Object.entries(refusalsOf(applications, added(found))), ([, count]) => count, REPORTED_MAX),
-  );
+  const counts = added(withoutRetries(found).map((login) => ({ [refusalKey(login)]: 1 })));
+  return Object.fromEntries(top(Object.entries(refusalsOf(applications, counts)), ([, count]) => count, REPORTED_MAX));
+}
+
+/** After any refusal, libpq tries again without TLS unless its sslmode forbids that. The first refusal has the real reason. */
+function withoutRetries(logins: readonly RefusedLogin[]): readonly RefusedLogin[] {
+  const usingTls = new Set(logins.filter(({ reason }) => reason !== 'tls').map(({ address }) => address));
+  return logins.filter(({ reason, address }) => reason !== 'tls' || !usingTls.has(address));
 }
 
 /** A router runs no history feature, so the log is followed as a part of its routing feature. */

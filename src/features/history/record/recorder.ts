@@ -75,7 +75,12 @@ export class Recorder {
       explain: (period, signs) => explainTrouble(this.#context, period, signs),
     });
     const sampler = new Sampler(this.#context, this.#member, this.store);
-    CURRENT_TRENDS.set(this.#member, { minutes: [], cores: availableParallelism(), trouble: null, silences: null });
+    const verdicts = (): Partial<Trends> => ({
+      trouble: watch.trouble,
+      silences: watch.silences,
+      breakages: watch.breakages,
+    });
+    CURRENT_TRENDS.set(this.#member, { minutes: [], cores: availableParallelism(), ...verdicts() });
     try {
       for (let at = startOf(Date.now(), SLICE_MS); this.#isOn;) {
         const current = startOf(Date.now(), SLICE_MS);
@@ -83,9 +88,7 @@ export class Recorder {
         if (current !== at) {
           const { slice, activity } = await sampler.finish(at);
           this.#take(slice);
-          void watch
-            .take(slice, activity, (key) => sampler.nameOf(key))
-            .then(() => this.#publish({ trouble: watch.trouble, silences: watch.silences }));
+          void watch.take(slice, activity, (key) => sampler.nameOf(key)).then(() => this.#publish(verdicts()));
         }
         at = current;
         this.lacksStatements = sampler.lacksStatements;

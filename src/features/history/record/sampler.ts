@@ -12,11 +12,13 @@ import { added, sum, total } from '../series.ts';
 import type { HistoryStore } from '../store/store.ts';
 import { MINUTE_MS, SLICE_MS, TIERS } from '../tiers.ts';
 import { type QueryUsage, type Slice, UsageSum } from '../usage.ts';
+import { ActingLogins } from './acting-logins.ts';
 import { type ApplicationActivity, applicationWork, type WorkReading } from './application-work.ts';
 import { clusterCharts, poolQueues } from './cluster-charts.ts';
 import { type CounterReader, sharedCounters } from './counters.ts';
 import { lowBitsOf } from './differences.ts';
 import { ErrorCounter } from './errors.ts';
+import { statementResults } from './failing-statements.ts';
 import { runnableThreads } from './host-counters.ts';
 import { TextLookup } from './lookup.ts';
 import { MarkKeeper } from './marks.ts';
@@ -46,6 +48,7 @@ export class Sampler {
   readonly #statements = new StatementCounter();
   readonly #workload = new WorkloadCounter();
   readonly #variants = new Variants();
+  readonly #logins = new ActingLogins();
   readonly #errors: ErrorCounter;
   readonly #poolRefusals: PoolRefusals;
   /** The users and databases that were seen working. */
@@ -62,6 +65,7 @@ export class Sampler {
   #counters: { readonly atMs: number; readonly values: Counters } | undefined;
   #sampledMs: number | undefined;
   #busyUntilMs = 0;
+  #failedAtMs = -Infinity;
   #active = 0;
   #heads: ReadonlySet<string> = new Set();
   #version: number | undefined;
@@ -133,8 +137,17 @@ export class Sampler {
     const charts = { ...counters, ...workload.charts };
     if ((charts.transactionsPerS?.[this.#context.name] ?? 0) > BUSY_TRANSACTIONS_PER_S)
       this.#busyUntilMs = performance.now() + MINUTE_MS;
+    // The statements are read after the log, so that a call that worked before a failure is never counted after it.
+    const [logged, reported] = [this.#errors.take(), this.#poolRefusals.take()];
+    const pooled = this.#isLeader ? reported : {};
+    if (logged.failed.length + total(logged.refusals) + total(pooled) > 0) this.#failedAtMs = performance.now();
     await this.#addQueries();
-    const activity = { work: workload.work && this.#addWork(workload.work), ...this.#addErrors() };
+    const activity = {
+      work: workload.work && (await this.#addWork(workload.work)),
+      refusals: this.#addErrors(logged, pooled),
+      messages: logged.messages,
+      statements: statementResults(logged.failed, this.#variants, this.#statements),
+    };
     const usage = this.#usage.result(TIERS[0].queries);
     this.#texts.want(at, usage.queries, this.#variants.takeTexts(this.#rawTexts));
     this.#usage = new UsageSum();
@@ -153,9 +166,12 @@ export class Sampler {
   }
 
   /** Takes Kornak's own transactions out of the slice, and returns the applications' work. */
-  #addWork(reading: WorkReading): Series {
+  async #addWork(reading: WorkReading): Promise<Series> {
     const agent = { roles: agentRolesOf(this.#member), database: this.#member.config().postgresql.database };
-    const calls = this.#statements.callRates;
+    const [{ callRates }, nowMs] = [this.#statements, performance.now()];
+    const unknown = this.#logins.note(reading.sessions, callRates, nowMs);
+    if (unknown.length > 0) await this.#sql('roles', (query) => this.#logins.read(query, unknown, nowMs));
+    const calls = this.#logins.byLogin(callRates);
     const { work, ownTransactions } = applicationWork({ ...reading, calls, previous: this.#lastWork, agent });
     this.#lastWork = work;
     this.#usage.add({ details: { counts: { transactions: -ownTransactions } } });
@@ -165,17 +181,17 @@ export class Sampler {
   }
 
   /** A refused login is stored only with the names that have worked, because another name may be a misplaced password. */
-  #addErrors(): Omit<ApplicationActivity, 'work'> {
-    const [{ errors, messages, refusals: direct }, reported] = [this.#errors.take(), this.#poolRefusals.take()];
-    const pooled = this.#isLeader ? reported : {};
+  #addErrors({ errors, repeated, refusals: direct }: ReturnType<ErrorCounter['take']>, pooled: Series): Series {
     const refusals = added([direct, pooled]);
     const ifKnown = (name: string): string => (this.#knownNames.has(name) ? name : '');
     const stored = Object.entries(refusals).map(([key, count]) => {
       const refusal = parseRefusal(key);
       return { [refusalKey({ ...refusal, user: ifKnown(refusal.user), database: ifKnown(refusal.database) })]: count };
     });
-    this.#usage.add({ details: { errors: added([errors, { login: total(pooled) }]), refusals: added(stored) } });
-    return { refusals, messages };
+    this.#usage.add({
+      details: { errors: added([errors, { login: total(pooled) }]), refusals: added(stored), messages: repeated },
+    });
+    return refusals;
   }
 
   async #charts(at: number): Promise<Sample> {
@@ -218,7 +234,9 @@ export class Sampler {
   }
 
   async #countStatements(): Promise<Counted | undefined> {
-    if (!this.#statements.isDue(performance.now(), this.#isBusy)) return undefined;
+    // After a failure, it matters in which slice the next call works.
+    const hasFailures = performance.now() - this.#failedAtMs < MINUTE_MS;
+    if (!this.#statements.isDue(performance.now(), this.#isBusy || hasFailures)) return undefined;
     const sampled = new Set([...this.#rawTexts.keys()].map(lowBitsOf));
     const mayLeaveOut = (bits: number): boolean => this.#variants.isSingle(bits) && !sampled.has(bits);
     let counted: Counted | undefined;

@@ -2,8 +2,10 @@
 import type { Query } from '../../feature.ts';
 import { detailKey } from '../details.ts';
 import type { Series } from '../model.ts';
+import { sum } from '../series.ts';
 import { MINUTE_MS, SLICE_MS } from '../tiers.ts';
-import { type Differences, differences, ENTRY_BYTES, type Filter, readingSql } from './differences.ts';
+import { keyParts } from '../usage.ts';
+import { callsIn, type Differences, differences, ENTRY_BYTES, type Filter, readingSql } from './differences.ts';
 
 export type Counted = Differences & { readonly spanMs: number };
 type Extension = Readonly<{ schema: string; minor: number; names: Record<string, string>; started: string }>;
@@ -42,6 +44,9 @@ export class StatementCounter {
   /** The calls a second in the last reading, by `detailKey(user, database)`. */
   callRates: Series = {};
   #last: { atMs: number; source: string; reset: unknown; totals: Buffer } | undefined;
+  /** The totals before the last ones, and the OIDs of the databases by name. */
+  #earlier: Buffer | undefined;
+  #databases: ReadonlyMap<string, number> = new Map();
 
   /** An idle server is read once a minute. `nowMs` is monotonic. */
   isDue(nowMs: number, isBusy: boolean): boolean {
@@ -55,6 +60,15 @@ export class StatementCounter {
   /** The next reading then only sets the starting point. */
   restart(): void {
     this.#last = undefined;
+  }
+
+  /** The calls of these queries up to the last reading, and those since the one before it. */
+  totalsOf(keys: readonly string[]): { readonly calls: number; readonly newCalls: number } {
+    const queries = keys.map(keyParts);
+    const totalIn = (reading: Buffer = Buffer.alloc(0)): number =>
+      sum(queries.map((it) => callsIn(reading, BigInt(it.query_id), this.#databases.get(it.database) ?? 0)));
+    const calls = totalIn(this.#last?.totals);
+    return { calls, newCalls: calls - totalIn(this.#earlier) };
   }
 
   /** The calls since the last reading. */
@@ -71,7 +85,8 @@ export class StatementCounter {
     const [reset, totals] = [row['reset'], Buffer.from(String(row['totals']), 'base64')];
     // A server that has restarted may have loaded another's totals, as after a clone. An update of the extension changes what is read.
     const source = `${extension.started} ${extension.minor}`;
-    this.#last = { atMs, source, reset, totals };
+    [this.#earlier, this.#last] = [last?.totals, { atMs, source, reset, totals }];
+    this.#databases = new Map(Object.entries(extension.names).map(([oid, name]) => [name, Number(oid)]));
     if (last?.source !== source || atMs - last.atMs > BREAK_MS) return undefined;
     const earlier = last.reset === reset ? last.totals : Buffer.alloc(0);
     const counted = { ...differences(earlier, totals, extension.names, filter), spanMs: atMs - last.atMs };

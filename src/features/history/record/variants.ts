@@ -16,6 +16,7 @@ interface Statement {
 
 /** Twice the default of pg_stat_statements.max. Beyond it, everything is learned again. */
 const KEYS_MAX = 10_000;
+const VARIANTS_MAX = 500;
 const LOOKUP_KEYS_MAX = 2_000;
 /** Unknown entries with this much time or this many calls could hide the busiest query. */
 const URGENT = { ms: 500, calls: 1_000 };
@@ -26,6 +27,8 @@ const RUNNING_BYTES_MAX = 1_000;
 export class Variants {
   readonly #byKey = new Map<string, Statement>();
   readonly #byShape = new Map<string, Statement>();
+  /** The keys of the applications' statements in all databases, by shape. */
+  readonly #keys = new Map<string, readonly string[]>();
   readonly #singles = new Set<number>();
   /** The texts that were found since the last `takeTexts`. */
   #texts = new Map<string, KnownText>();
@@ -38,6 +41,11 @@ export class Variants {
   /** Unlike its key, the shape of a statement is the same on every member. */
   shapeOf(key: string): string | undefined {
     return this.#byKey.get(key)?.shape;
+  }
+
+  /** The variants of an application's statement. An empty `database` stands for all. */
+  keysOf(shape: string, database: string): readonly string[] {
+    return (this.#keys.get(shape) ?? []).filter((key) => database === '' || keyParts(key).database === database);
   }
 
   /** The keys whose text must be looked up, busiest first. */
@@ -104,13 +112,14 @@ export class Variants {
     const statement = this.#byShape.get(name) ?? { key, shape, isOwn, lastUsed: key };
     this.#byShape.set(name, statement);
     this.#byKey.set(key, statement);
+    if (!isOwn) this.#keys.set(shape, [...(this.#keys.get(shape) ?? []), key].slice(-VARIANTS_MAX));
     if (statement.key !== key) this.#singles.delete(lowBitsOf(statement.key));
     else if (!isOwn) this.#singles.add(lowBitsOf(key));
     return statement;
   }
 
   #forget(): void {
-    for (const each of [this.#byKey, this.#byShape, this.#singles]) each.clear();
+    for (const each of [this.#byKey, this.#byShape, this.#keys, this.#singles]) each.clear();
   }
 }
 

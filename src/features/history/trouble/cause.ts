@@ -56,16 +56,22 @@ function errorCause(kind: string, { errors, messages }: Signs): Explanation {
   const hints = kinds.map((each) => errorKindNamed(each).hint);
   return {
     cause: sentences(
-      ...kinds.map((each) => `${each === kind ? 'They' : 'Others'} fail ${errorPhrase(each, messages)}.`),
+      ...kinds.map(
+        (each) => `${each === kind ? 'They' : 'Others'} fail ${errorPhrase(each, frequentMessage(each, messages))}.`,
+      ),
     ),
     hint: sentences(...hints, 'Run "kornakctl logs" for the messages and statements.'),
     error_kind: kind,
   };
 }
 
-function errorPhrase(kind: string, messages: Series): string {
+function frequentMessage(kind: string, messages: Series): string | undefined {
   const key = largestFirst(messages).find((it) => detailParts(it)[0] === kind && (messages[it] ?? 0) >= MESSAGES_MIN);
-  const [, message] = detailParts(key ?? '');
+  return detailParts(key ?? '')[1];
+}
+
+/** Completes "They fail ...". */
+export function errorPhrase(kind: string, message: string | undefined): string {
   const because = kind === 'other' ? 'with this error' : `because ${errorKindNamed(kind).reason}`;
   if (message !== undefined) return `${because}: ${message}`;
   return kind === 'other' ? 'with an error that is not shown, because it may contain data' : because;

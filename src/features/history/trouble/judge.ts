@@ -1,7 +1,7 @@
 // Decides when the applications' trouble begins and ends, and which slices to learn from.
 import { DAY_MS, MINUTE_MS } from '../tiers.ts';
 import { meanReading, type Reading } from './reading.ts';
-import { paceOf, type Symptom, symptomIn, TO_BEGIN, TO_LAST, WHILE_YOUNG } from './symptom.ts';
+import { paceOf, type Symptom, symptomIn, TO_BEGIN, TO_LAST, WHILE_YOUNG, worksBesideSleepers } from './symptom.ts';
 import { learned, NOTHING_USUAL, type Usual } from './usual.ts';
 
 export interface Judgement {
@@ -24,6 +24,8 @@ export interface Judgement {
 const YOUNG_SLICES = 3;
 /** A minute touches seven slices. Trouble begins with `bad` of them, and ends with `calm` good ones in a row. */
 const WINDOW = { slices: 7, bad: 5, calm: 4, spanMaxMs: 3 * MINUTE_MS };
+/** Sessions still count as polling for this many slices after a call. */
+const POLL_SLICES = 3;
 
 export function isDecided({ window }: Judgement): boolean {
   return window.length === WINDOW.slices;
@@ -31,7 +33,7 @@ export function isDecided({ window }: Judgement): boolean {
 
 /** Adds the slice that started `at`. */
 export function judged(before: Judgement, at: number, recorded: Reading): Judgement {
-  const reading = withLastCalls(recorded, before);
+  const reading = withPolling(withLastCalls(recorded, before), before);
   const { usual, sinceMs } = before;
   const limits = limitsAfter(before);
   const own = symptomIn(reading, usual, limits);
@@ -39,10 +41,10 @@ export function judged(before: Judgement, at: number, recorded: Reading): Judgem
     ...before.window.filter((it) => Math.abs(at - it.at) < WINDOW.spanMaxMs),
     { at, reading, wasCounted: recorded.hasCalls, isBad: own !== undefined, isWaiting: own?.isWaiting === true },
   ].slice(-WINDOW.slices);
-  const minute = meanReading(window.map((it) => it.reading));
   const now = { ...before, window };
-  if (sinceMs === undefined) return withoutTrouble(now, symptomIn(minute, usual, limits));
+  if (sinceMs === undefined) return withoutTrouble(now, limits);
   if (!isDecided(now)) return now;
+  const minute = minuteOf(now);
   // An application that has got its work done like this for a day has changed its habits.
   if (at - sinceMs > DAY_MS && paceOf(minute, usual) > limits.pace)
     return { usual: window.reduce((all, it) => learned(all, it.reading), NOTHING_USUAL), window: [] };
@@ -66,11 +68,22 @@ function withLastCalls(reading: Reading, { window }: Judgement): Reading {
   return { ...reading, hasCalls: true, calls, sessions, figures: { ...reading.figures, calls: last.figures.calls } };
 }
 
-function withoutTrouble(now: Judgement, symptom: Symptom | undefined): Judgement {
+function withPolling(reading: Reading, { window, usual }: Judgement): Reading {
+  if (reading.figures.sleepers === 0) return reading;
+  const recent = [reading, ...window.slice(-POLL_SLICES).map((it) => it.reading)];
+  return { ...reading, isPolling: recent.some((it) => worksBesideSleepers(it, usual)) };
+}
+
+function minuteOf({ window }: Judgement): Reading {
+  return meanReading(window.map(({ reading }) => reading));
+}
+
+function withoutTrouble(now: Judgement, limits: typeof TO_BEGIN): Judgement {
   const { usual, window } = now;
   const bad = window.filter(({ isBad }) => isBad);
   const hasLasted = isDecided(now) && bad.length >= WINDOW.bad && bad[0] === window[0] && bad.at(-1) === window.at(-1);
-  if (hasLasted && symptom !== undefined) return { ...now, sinceMs: bad[0]?.at, symptom };
+  const symptom = hasLasted ? symptomIn(minuteOf(now), usual, limits) : undefined;
+  if (symptom !== undefined) return { ...now, sinceMs: bad[0]?.at, symptom };
   // The slices beside a bad one may have a part of the trouble.
   const calm = window.slice(-3).some(({ isBad }) => isBad) ? undefined : window.at(-2);
   return calm === undefined ? now : { usual: learned(usual, calm.reading), window };

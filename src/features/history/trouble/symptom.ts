@@ -138,10 +138,18 @@ function stalledRequests(reading: Reading, usual: Usual, limits: Limits): number
 
 /** When the regular work stops, the sessions that became busy at that time have probably taken its connections, whatever they run. */
 function addedClients(reading: Reading, usual: Usual): number {
-  const unit = workUnit(reading, usual);
+  const [{ figures, isPolling, bystanders }, { recent }, unit] = [reading, usual, workUnit(reading, usual)];
   const regularCalls = sum(regularStatements(usual, reading).map((it) => it.recent_calls));
-  const expected = unit === 'calls' ? regularCalls : usual.recent.transactions;
-  return expected < COLLAPSE[unit] ? 0 : reading.figures.clients - usual.recent.clients;
+  const expected = unit === 'calls' ? regularCalls : recent.transactions;
+  const pollers = isPolling === true ? Math.max(0, figures.sleepers - recent.sleepers) : 0;
+  return expected < COLLAPSE[unit] ? 0 : figures.clients - Math.max(bystanders, recent.clients + pollers);
+}
+
+/** Whether regular work gets done while sessions sleep. Workers that sleep while their queue is empty wake up to poll it. */
+export function worksBesideSleepers(reading: Reading, usual: Usual): boolean {
+  if (reading.figures.sleepers === 0) return false;
+  if (workUnit(reading, usual) === 'transactions') return reading.figures.transactions > 0;
+  return regularStatements(usual, reading).some(({ name }) => (reading.calls[name] ?? 0) > 0);
 }
 
 /** The sessions that run statements which are not regular. */

@@ -1,6 +1,6 @@
 // What is usual for a cluster's applications, as moving averages of the slices without trouble.
 import { z } from 'zod';
-import type { Shape } from '../../../client/endpoint.ts';
+import type { DeepReadonly, Shape } from '../../../client/endpoint.ts';
 import { top } from '../series.ts';
 import { DAY_MS, MINUTE_MS, SLICE_MS } from '../tiers.ts';
 import { FIGURES, figuresFrom, type Reading } from './reading.ts';
@@ -25,7 +25,7 @@ export const USUAL = z.object({
   recent: FIGURES,
   statements: z.array(STATEMENT),
 });
-export type Usual = Shape<typeof USUAL>;
+export type Usual = DeepReadonly<z.output<typeof USUAL>>;
 
 const NONE = figuresFrom(() => 0);
 export const NOTHING_USUAL: Usual = { slices: 0, daily: NONE, recent: NONE, statements: [] };
@@ -73,5 +73,5 @@ export function learned(before: Usual, { figures, calls, sessions }: Reading): U
 }
 
 export function movingAverage(length: number): (average: number, value?: number) => number {
-  return (average, value = 0) => Number((average + (value - average) / length).toPrecision(6));
+  return (average, value = 0) => average + (value - average) / length;
 }

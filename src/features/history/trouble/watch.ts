@@ -1,6 +1,7 @@
 // Judges the leader's slices as they are recorded. What is usual is kept in etcd, because the next leader has no history as a
 // primary, and this one's may be gone.
 import { z } from 'zod';
+import type { JsonRecord } from '../../../core/model/json-record.ts';
 import type { FeatureContext, FeatureKeys } from '../../feature.ts';
 import type { Silence, Trends } from '../../health/facts/trends.ts';
 import { errorText } from '../../query.ts';
@@ -14,7 +15,7 @@ import type { Slice } from '../usage.ts';
 import {
   APPLICATIONS,
   type Applications,
-  isActive,
+  hasLostWork,
   isRegular,
   lockouts,
   NO_APPLICATIONS,
@@ -22,6 +23,7 @@ import {
   withObservation,
 } from './applications.ts';
 import type { Explanation, Signs } from './cause.ts';
+import { breakagesIn, FAILURES, type Failures, withAttempts } from './failures.ts';
 import { isDecided, judged, type Judgement } from './judge.ts';
 import { readingOf } from './reading.ts';
 import { BUSY_PER_S, NOTHING_USUAL, USUAL } from './usual.ts';
@@ -33,8 +35,12 @@ const STORED = z.object({
   trouble_since_ms: z.number().optional(),
   /** Kornak 0.9 lacks it. */
   applications: APPLICATIONS.optional(),
+  /** Kornak 0.10 lacks it. */
+  failures: FAILURES.optional(),
 });
 const SAVE_EVERY_MS = 10 * MINUTE_MS;
+/** An application is saved once it has worked in this many slices. */
+const NEWCOMER_SLICES = 3;
 const SAVE_NEWCOMERS_MS = 3 * SLICE_MS;
 
 interface Parts extends Pick<FeatureContext, 'log'> {
@@ -44,6 +50,7 @@ interface Parts extends Pick<FeatureContext, 'log'> {
 
 interface State extends Judgement {
   readonly applications: Applications;
+  readonly failures: Failures;
 }
 
 /** The applications that the leader has saved in the history's keys. */
@@ -53,7 +60,10 @@ export function knownApplications(keys: Pick<FeatureKeys, 'get'>): Applications[
 
 export class TroubleWatch {
   silences: Trends['silences'] = null;
+  breakages: Trends['breakages'] = null;
   readonly #parts: Parts;
+  /** The record in etcd, which is decoded only when it has changed. */
+  #decoded: { readonly value: unknown; readonly state: State } | undefined;
   #judgement: State | undefined;
   /** Those of each slice in the judgement's window. */
   #messages: readonly Series[] = [];
@@ -76,7 +86,8 @@ export class TroubleWatch {
 
   /** Resolves when `trouble` is up to date. Never rejects. */
   async take(slice: Slice, activity: ApplicationActivity, nameOf?: (key: string) => string): Promise<void> {
-    if (!slice.is_leader) [this.#judgement, this.#explained, this.silences] = [undefined, undefined, null];
+    if (!slice.is_leader)
+      [this.#judgement, this.#explained, this.silences, this.breakages] = [undefined, undefined, null, null];
     // A server that is too busy to be sampled still logs its errors.
     if (!slice.is_leader || (slice.sampled_ms === 0 && slice.details?.errors === undefined)) return;
     const stored = this.#stored();
@@ -86,26 +97,33 @@ export class TroubleWatch {
     const now = nextState(isBehind ? stored : own, slice, activity, nameOf);
     this.#judgement = now;
     this.#messages = [activity.messages, ...this.#messages].slice(0, now.window.length);
-    if (activity.work !== undefined) this.silences = silencesIn(now.applications, slice);
+    if (activity.work !== undefined)
+      [this.silences, this.breakages] = [silencesIn(now.applications, slice), breakagesIn(now.failures)];
     if (this.#isWorthSaving(now, stored, slice.at)) void this.#save(now, slice.at);
     await this.#explain(now, slice.at + SLICE_MS);
   }
 
   #stored(): State {
-    const { data } = STORED.safeParse(this.#parts.keys.get(KEY)?.value);
-    return {
+    const value = this.#parts.keys.get(KEY)?.value;
+    if (this.#decoded !== undefined && this.#decoded.value === value) return this.#decoded.state;
+    const { data } = STORED.safeParse(value);
+    const state = {
       usual: data?.usual ?? NOTHING_USUAL,
       sinceMs: data?.trouble_since_ms,
       window: [],
       applications: data?.applications ?? NO_APPLICATIONS,
+      failures: data?.failures ?? [],
     };
+    this.#decoded = { value, state };
+    return state;
   }
 
   /** An idle cluster writes nothing, and a young one writes more often. */
-  #isWorthSaving({ usual, sinceMs, applications }: State, stored: State, at: number): boolean {
+  #isWorthSaving(now: State, stored: State, at: number): boolean {
+    const { usual, sinceMs, applications } = now;
     if (this.#isSaving) return false;
     if (sinceMs !== stored.sinceMs || usual.slices > 1.5 * stored.usual.slices) return true;
-    if (outline(applications) !== outline(stored.applications)) return true;
+    if (outline(now) !== outline(stored)) return true;
     if (hasNewcomer(applications, stored.applications)) return Math.abs(at - this.#savedAt) >= SAVE_NEWCOMERS_MS;
     const hasWork = [...applications.list, ...stored.applications.list].some(({ streak }) => streak > 0);
     const { calls, transactions } = stored.usual.recent;
@@ -116,9 +134,9 @@ export class TroubleWatch {
   }
 
   /** The next slice repeats a write that has failed. */
-  async #save({ usual, sinceMs, applications }: State, at: number): Promise<void> {
+  async #save({ usual, sinceMs, applications, failures }: State, at: number): Promise<void> {
     const { keys, log } = this.#parts;
-    const record = { version: 1, usual, applications, ...(sinceMs !== undefined && { trouble_since_ms: sinceMs }) };
+    const record = compact({ version: 1, usual, applications, failures, trouble_since_ms: sinceMs });
     this.#isSaving = true;
     try {
       await keys.update(KEY, () => record);
@@ -147,26 +165,40 @@ export class TroubleWatch {
 function nextState(
   before: State,
   slice: Slice,
-  { work, refusals }: ApplicationActivity,
+  { work, refusals, statements }: ApplicationActivity,
   nameOf?: (key: string) => string,
 ): State {
-  const { applications, sinceMs } = before;
+  const { applications, failures, sinceMs } = before;
   const seen = work && { at: slice.at, work, refusals, hasTrouble: sinceMs !== undefined };
-  return {
-    ...judged(before, slice.at, readingOf(slice, nameOf, seen && lockouts(applications, seen))),
-    applications: seen === undefined ? applications : withObservation(applications, seen),
+  const context = seen && {
+    lockouts: lockouts(applications, seen),
+    // During the trouble, the applications get used to their loss.
+    hasLostWork: (key: string) => seen.hasTrouble || hasLostWork(key, applications, seen),
   };
+  const judgement = judged(before, slice.at, readingOf(slice, nameOf, context));
+  if (seen === undefined) return Object.assign({}, judgement, { applications, failures });
+  const observed = withObservation(applications, seen);
+  const attempted = withAttempts(failures, observed, seen, statements);
+  return Object.assign({}, judgement, { applications: observed, failures: attempted });
+}
+
+/** Six digits are enough for an average. Times and counts stay exact. */
+function compact(record: object): JsonRecord {
+  const shortened = (_: string, value: unknown): unknown =>
+    typeof value === 'number' && !Number.isInteger(value) ? Number(value.toPrecision(6)) : value;
+  return JSON.parse(JSON.stringify(record, shortened)) as JsonRecord;
 }
 
 /** The routers report only the refusals of saved applications. */
 function hasNewcomer({ list }: Applications, stored: Applications): boolean {
-  return list.some((it) => isActive(it) && !stored.list.some(({ key }) => key === it.key));
+  return list.some((it) => it.worked >= NEWCOMER_SLICES && !stored.list.some(({ key }) => key === it.key));
 }
 
-/** What the next leader must know at once: which applications are expected to work, and which are silent. */
-function outline(applications: Applications): string {
+/** What the next leader must know at once: which applications are expected to work, which are silent, and what always fails. */
+function outline({ applications, failures }: State): string {
   const regular = applications.list.filter((application) => isRegular(application, applications));
-  return JSON.stringify([regular, silentApplications(applications)].map((all) => all.map(({ key }) => key).toSorted()));
+  const lists = [regular, silentApplications(applications), failures.filter(({ run }) => run?.is_reported)];
+  return JSON.stringify(lists.map((all) => all.map(({ key }) => key).toSorted()));
 }
 
 function silencesIn(applications: Applications, { details, sampled_ms: sampledMs }: Slice): readonly Silence[] {
