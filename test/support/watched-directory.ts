@@ -14,6 +14,8 @@ import { realClock, sleep } from './real-clock.ts';
 export const SERVER = primary();
 /** File times advance in ticks of up to 10 ms. */
 const TICK_MS = 12;
+/** The watch lets files settle for this long. */
+const SETTLE_MS = 1_000;
 const CREATE = `mkdir -p base/5 global pg_xact pg_multixact/members pg_commit_ts pg_twophase pg_tblspc pg_wal ../space/PG_15/5 ../state
   ln -s ../../space pg_tblspc/9
   for file in base/5/{1,2} global/{1262,pg_control} pg_xact/0000 pg_tblspc/9/PG_15/5/3 pg_wal/000000010000000000000001
@@ -37,7 +39,7 @@ export async function watched() {
   const clock: Clock = {
     ...realClock,
     bootMs: () => realClock.bootMs() + time.aheadMs,
-    after: (delayMs, fire) => realClock.after(delayMs / 50, fire),
+    after: (delayMs, fire) => realClock.after(delayMs === SETTLE_MS ? 20 : delayMs, fire),
   };
   const newWatch = () => {
     const options = { dataDir, stateDir, clock, note: (text: string) => void notes.push(text) } as PostgresOptions;

@@ -1,5 +1,5 @@
 // Waits a moment for files that were renamed, and checks in the background those that are back (docs/adr/0072-lost-files.md).
-import { deadlineIn, pause } from '../../../system/deadline.ts';
+import { pause } from '../../../system/deadline.ts';
 import { reasonOf } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import type { DirectoryFacts } from '../../disk/protocol.ts';
@@ -10,7 +10,7 @@ import { findChange, wasRenamed } from './unchanged-files.ts';
 const RETURN_MS = 10_000;
 /** Whoever has moved the files back may not have finished. */
 const SETTLE_MS = 1_000;
-/** A check that takes longer has failed. A million files take about a minute. */
+/** A check that takes longer has failed. */
 const CHECK_MS = 30 * 60_000;
 
 interface Check {
@@ -85,8 +85,9 @@ export class ReturnCheck {
   async #run(check: Check, originals: Originals): Promise<void> {
     const { clock, dataDir } = this.#options;
     const { signal } = check.abort;
-    await pause(SETTLE_MS, deadlineIn(clock, CHECK_MS, signal));
-    const doubt = signal.aborted ? undefined : await findChange(dataDir, originals, signal).catch(reasonOf);
+    const deadline = { clock, atMs: check.untilMs, signal };
+    await pause(SETTLE_MS, deadline);
+    const doubt = signal.aborted ? undefined : await findChange(dataDir, originals, deadline).catch(reasonOf);
     if (signal.aborted) return;
     this.#end(check, doubt);
     this.#onChange('the files that are back were checked');

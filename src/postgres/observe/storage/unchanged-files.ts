@@ -1,16 +1,20 @@
 // Checks that only the server has changed the files that it had lost. It reads the status of each file, and no contents: the kernel
 // sets a file's ctime at every change, and no copying tool can set it back.
 import type { Stats } from 'node:fs';
-import { opendir, readdir, stat } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import type { Deadline } from '../../../system/deadline.ts';
+import { programFailure, runProgram } from '../../../system/run-program.ts';
 import { CONTROL_FILE, type Originals } from './original-files.ts';
 
 /** The directories that hold data. PostgreSQL rebuilds the others, or they hold no commits. */
 const TREES = ['global', 'pg_xact', 'pg_multixact', 'pg_commit_ts', 'pg_twophase', 'base', 'pg_tblspc'];
-/** pg_tblspc/OID/VERSION/DATABASE/FILE is the longest path. The limit ends a loop of links. */
-const DEPTH_MAX = 6;
+/** About half a million names. */
+const RECENT_CHARS_MAX = 16 * 1024 * 1024;
 /** The server renames some files just after writing them, which changes only their ctime. */
 const RENAME_MS = 1_000;
+/** Temporary files are deleted at the next start. Only root can read lost+found. */
+const SKIPPED = ['(', '-name', 'pgsql_tmp', '-o', '-name', 'lost+found', ')', '-prune'];
 const SEGMENT = /^[0-9A-F]{24}$/;
 const NEIGHBORS_MAX = 1_000;
 
@@ -18,24 +22,24 @@ interface Walk {
   readonly dataDir: string;
   readonly originals: Originals;
   readonly stoppedMs: number;
-  readonly signal: AbortSignal;
+  readonly deadline: Deadline;
 }
 
 /** A time in which the server could not reach a tree by its name, and so could not add or remove a file there. */
 type Absence = readonly [fromMs: number, toMs: number];
 
-/** Describes the first file that someone else has changed. Throws if a file cannot be examined, or on cancellation. */
+/** Describes the first file that someone else has changed. Throws if a file cannot be examined, and at the deadline. */
 export async function findChange(
   dataDir: string,
   originals: Originals,
-  signal: AbortSignal,
+  deadline: Deadline,
 ): Promise<string | undefined> {
   if (Date.now() < (originals.stoppedMs ?? originals.completeMs)) return 'the clock was set back';
-  const walk = { dataDir, originals, stoppedMs: originals.stoppedMs ?? Infinity, signal };
+  const walk = { dataDir, originals, stoppedMs: originals.stoppedMs ?? Infinity, deadline };
   for (const name of TREES) {
     const found = await stat(join(dataDir, name));
     const absence = [originals.goneMs[name] ?? Infinity, found.ctimeMs] as const;
-    const changed = (await isTopChanged(walk, name, found, absence)) ? name : await changeBelow(walk, name, absence, 1);
+    const changed = (await isTopChanged(walk, name, found, absence)) ? name : await changeBelow(walk, name, absence);
     if (changed !== undefined) return `${changed} was changed`;
   }
   const segment = await changedSegment(walk);
@@ -68,20 +72,31 @@ function isChanged(walk: Walk, path: string, found: Stats, absence: Absence): bo
   return ctimeMs > walk.originals.completeMs && Math.abs(ctimeMs - mtimeMs) > RENAME_MS;
 }
 
-async function changeBelow(walk: Walk, dir: string, absence: Absence, depth: number): Promise<string | undefined> {
-  if (depth > DEPTH_MAX) return dir;
-  const entries = await unlessDropped(walk, opendir(join(walk.dataDir, dir), { bufferSize: 1024 }));
-  for await (const { name } of entries ?? []) {
-    walk.signal.throwIfAborted();
-    if (name === 'pgsql_tmp') continue;
-    const path = `${dir}/${name}`;
-    const found = await unlessDropped(walk, stat(`${walk.dataDir}/${path}`));
-    if (found === undefined) continue;
-    if (isChanged(walk, path, found, absence)) return path;
-    const changed = found.isDirectory() ? await changeBelow(walk, path, absence, depth + 1) : undefined;
-    if (changed !== undefined) return changed;
+async function changeBelow(walk: Walk, tree: string, absence: Absence): Promise<string | undefined> {
+  for (const path of await recentEntries(walk, tree)) {
+    const found = await unlessDropped(walk, stat(join(walk.dataDir, path)));
+    if (found !== undefined && isChanged(walk, path, found, absence)) return path;
   }
   return undefined;
+}
+
+/**
+ * The entries that have changed since the last complete look, and broken links. `find` needs a fifteenth of the processor time that
+ * the agent would, and a hung disk blocks only that program.
+ */
+async function recentEntries({ dataDir, originals, deadline }: Walk, tree: string): Promise<readonly string[]> {
+  const since = `@${(originals.completeMs / 1_000).toFixed(3)}`;
+  const recent = ['(', '-newerct', since, '-o', '-type', 'l', ')', '-printf', `${tree}/%P\\0`];
+  const args = ['-L', join(dataDir, tree), '-mindepth', '1', ...SKIPPED, '-o', ...recent];
+  let output = '';
+  const onStdout = (chunk: string): void => void (output += output.length > RECENT_CHARS_MAX ? '' : chunk);
+  const result = await runProgram({ program: 'find', args, runAs: undefined, deadline, onStdout });
+  const hasOnlyDropped =
+    originals.stoppedMs === undefined && /^(.*: No such file or directory\n)+$/.test(result.stderr);
+  if (result.kind !== 'exited' || (result.code !== 0 && !hasOnlyDropped))
+    throw new Error(programFailure('find', { ...result, stdout: '' }));
+  if (output.length > RECENT_CHARS_MAX) throw new Error(`too many files in ${tree} were changed`);
+  return output.split('\0').slice(0, -1);
 }
 
 /** The agent itself adds and removes files in pg_wal, and links segments for the archive. Missing WAL is found as after any crash. */

@@ -2,9 +2,9 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { look } from '../../../src/postgres/disk/look.ts';
-import { standby } from '../../support/core-builders.ts';
-import { SERVER, watched } from '../../support/watched-directory.ts';
+import { look } from '../../src/postgres/disk/look.ts';
+import { standby } from '../support/core-builders.ts';
+import { SERVER, watched } from '../support/watched-directory.ts';
 
 const [AWAY, BACK] = ['mv base base.old', 'mv -T base.old base'];
 const PATIENCE = { timeout: 10_000, interval: 10 };
@@ -61,6 +61,7 @@ describe('after the kill', () => {
     'rm base.old/5/2',
     'rm pg_xact/0000',
     'rm -r pg_twophase',
+    'mv ../space ../elsewhere',
     'cp -p ../backup/global/pg_control global',
     'echo other >pg_tblspc/9/PG_15/5/3',
     'cp ../backup/pg_wal/0* pg_wal',
