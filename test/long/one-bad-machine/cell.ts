@@ -1,4 +1,4 @@
-// Applies one mishap to one member, and watches whether the cluster serves again. The verdict is the same for every cell.
+// Applies one mishap to one member or to all, and watches whether the cluster serves again. The verdict is the same for every cell.
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -6,19 +6,12 @@ import type { Client } from 'pg';
 import type { Member } from '../../../src/local/cluster/member.ts';
 import { until } from '../../../src/local/wait.ts';
 import { openSession, type Session } from '../../../src/local/writer/session.ts';
+import { followAdvice } from './advice.ts';
 import type { Agent } from './agents.ts';
 import { Clients } from './clients.ts';
 import { Copies, upstreamPort } from './copies.ts';
-import type { Mishap } from './mishaps.ts';
-import { Rig, type Server, serverOf } from './rig.ts';
-
-export const VICTIMS = ['primary', 'standby'] as const;
-
-export interface Cell {
-  /** `standby` is the synchronous one. */
-  readonly victim: (typeof VICTIMS)[number];
-  readonly mishap: Mishap;
-}
+import { dataIdentity, Rig, type Server, serverOf } from './rig.ts';
+import { type Cell, cellName, mayWaitForOperator } from './variations.ts';
 
 export interface Verdict {
   /** Undefined if the cluster serves. */
@@ -28,56 +21,69 @@ export interface Verdict {
   readonly servedBy?: 'the damaged member' | 'a healthy member';
   /** The acknowledged ids that this primary lacks. Undefined if no primary could be read. */
   readonly lost?: readonly number[];
+  /** The command that an operator typed on Kornak's advice. The time counts from then. */
+  readonly advice?: string;
 }
 
+type Event = 'the mishap' | 'routine work' | 'a restart of the agent' | 'a crash';
+
 /** A verdict after each event. The later events happen only while some primary serves, and the damaged server still runs. */
-export type Outcome = readonly (Verdict & { readonly after: 'the mishap' | 'routine work' | 'a crash' })[];
+export type Outcome = readonly (Verdict & { readonly after: Event })[];
 
 /** After the limit: time for a late primary to prove steady, and for the healthy members to follow it. */
 const GRACE_MS = 20_000;
 const POLL_MS = 500;
 const STATEMENT_MS = 3_000;
 const COMMITS_BEFORE = 50;
-const DISCARDED = 'both healthy members were without their data at once';
+/** How long a mishap lasts before it is undone. */
+const MOMENT_MS = 2_000;
+/** How long the operator watches an outage before asking for advice. */
+const OPERATOR_MS = 20_000;
+const DISCARDED = 'all healthy members were without their data at once';
+const CLONED = 'a member with intact data was cloned';
 
 class Trial {
   readonly notes: string[] = [];
   readonly #rig: Rig;
   readonly #agent: Agent;
+  readonly #cell: Cell;
   readonly #clients: Clients;
   readonly #victim: Member;
   readonly #sessions: Session[] = [];
+  /** They must serve or stream in the end, and must not all give up their data. */
   readonly #healthy: readonly Member[];
   readonly #copies: Copies;
+  /** The members that must keep their data, with its identity. */
+  readonly #intact: ReadonlyMap<Member, number | undefined>;
 
-  constructor(rig: Rig, agent: Agent, victim: Member, ca: string) {
+  constructor(rig: Rig, agent: Agent, cell: Cell, { victim, ca }: { readonly victim: Member; readonly ca: string }) {
     this.#rig = rig;
     this.#agent = agent;
+    this.#cell = cell;
     this.#victim = victim;
-    this.#healthy = rig.cluster.others(victim);
-    this.#copies = new Copies(this.#healthy);
-    this.#clients = new Clients(rig.cluster.members, ca, (text) => this.#note(text));
+    const isIntact = cell.mishap.undo !== undefined && cell.mishap.repair === undefined;
+    const spared = cell.hitsAllHosts === true ? [] : rig.members.filter((member) => member !== victim);
+    this.#healthy = isIntact ? rig.members : spared;
+    this.#copies = new Copies(spared);
+    this.#intact = new Map(isIntact ? rig.members.map((member) => [member, dataIdentity(member)]) : []);
+    this.#clients = new Clients(rig.members, ca, (text) => this.#note(text));
   }
 
-  async run(mishap: Mishap, primary: Member, server: Server): Promise<Outcome> {
+  async run(primary: Member, server: Server): Promise<Outcome> {
+    const { mishap } = this.#cell;
     const watching = this.#copies.watch();
     try {
       const [onPrimary, onVictim] = await Promise.all([this.#openSession(primary), this.#openSession(this.#victim)]);
       if (mishap.prepare !== undefined) await this.#rig.shell(this.#victim, mishap.prepare);
       await until('the clients commit', () => this.#clients.acknowledged.length >= COMMITS_BEFORE);
-      this.#note(`${mishap.name} on ${this.#victim.name}, with the primary on ${primary.name}`);
-      const events = [
-        ['the mishap', () => this.#rig.damage(this.#victim, mishap)],
-        ['routine work', () => this.#doRoutineWork(onPrimary, onVictim)],
-        ['a crash', () => server.crash()],
-      ] as const;
+      this.#note(`${cellName(this.#cell)}; the victim is ${this.#victim.name}, and the primary is ${primary.name}`);
       const outcome: Outcome[number][] = [];
-      for (const [after, cause] of events) {
+      for (const [after, cause] of this.#events(server, () => this.#doRoutineWork(onPrimary, onVictim))) {
         if (after === 'routine work' && outcome.at(-1)?.lost === undefined) continue;
         const startMs = performance.now();
         this.#note(`${after} begins`);
         await cause();
-        const verdict = await this.#judge(startMs);
+        const verdict = await this.#judgeWithOperator(startMs);
         this.#note(describeVerdict(verdict));
         outcome.push({ after, ...verdict });
         if (!server.isRunning() || (verdict.lost === undefined && mishap.refusesOnlyClients !== true)) break;
@@ -88,6 +94,30 @@ class Trial {
       await Promise.all([watching, this.#clients.stop()]);
       for (const session of this.#sessions) session.close();
     }
+  }
+
+  #events(server: Server, work: () => Promise<void>): readonly (readonly [Event, () => Promise<void>])[] {
+    const { mishap, restart } = this.#cell;
+    const crash = ['a crash', () => server.crash()] as const;
+    if (mishap.undo !== undefined) return [['the mishap', () => this.#damageAndUndo()], ['routine work', work], crash];
+    return [
+      ['the mishap', () => this.#rig.damage(this.#victim, mishap)],
+      ['routine work', work],
+      ...(restart ? [['a restart of the agent', () => this.#rig.restartAgent(this.#victim, restart)] as const] : []),
+      crash,
+    ];
+  }
+
+  /** An undo that fails, because Kornak has moved the files meanwhile, is left to the verdict. */
+  async #damageAndUndo(): Promise<void> {
+    const { mishap, restart, hitsAllHosts } = this.#cell;
+    const onHost = async (member: Member): Promise<void> => {
+      await this.#rig.damage(member, mishap);
+      const restarting = sleep(MOMENT_MS / 2).then(() => restart && this.#rig.restartAgent(member, restart));
+      const undoing = sleep(MOMENT_MS).then(() => this.#rig.shell(member, mishap.undo ?? ''));
+      await Promise.all([restarting, undoing.catch((error: unknown) => this.#note(`no undo: ${String(error)}`))]);
+    };
+    await Promise.all((hitsAllHosts === true ? this.#rig.members : [this.#victim]).map((member) => onHost(member)));
   }
 
   async #openSession({ name, target }: Member): Promise<Client> {
@@ -111,8 +141,34 @@ class Trial {
       this.#note(`${statement}: ${await session.query(statement).then(() => 'done', String)}`);
   }
 
+  /** The second piece of advice is for a strict cluster, which needs a standby after it has a primary. */
+  async #judgeWithOperator(eventMs: number): Promise<Verdict> {
+    const typed: string[] = [];
+    let sinceMs = eventMs;
+    while (mayWaitForOperator(this.#cell) && typed.length < 2 && (await this.#staysDown())) {
+      const askedMs = performance.now();
+      const advice = await followAdvice(this.#rig.members, this.#rig.cluster.scope, (text) => this.#note(text));
+      if (advice === undefined && typed.length === 0) return { problem: 'Kornak waits, and advises nothing' };
+      if (advice === undefined) break;
+      typed.push(advice);
+      sinceMs = askedMs;
+    }
+    return { ...(await this.#judge(sinceMs)), ...(typed.length > 0 && { advice: typed.join(' and ') }) };
+  }
+
+  async #staysDown(): Promise<boolean> {
+    const fromMs = performance.now();
+    const isServing = (): boolean => {
+      const serving = this.#serving();
+      return serving !== undefined && serving.toMs - Math.max(serving.fromMs, fromMs) >= this.#agent.holdMs;
+    };
+    return !(await until('commits resume', isServing, OPERATOR_MS).catch(() => false));
+  }
+
   async #judge(eventMs: number): Promise<Verdict> {
-    const { limitMs, holdMs } = this.#agent;
+    const { holdMs } = this.#agent;
+    // A variation can need a restart of the agent, an election and a clone, one after another.
+    const limitMs = this.#agent.limitMs * (this.#cell.seed === undefined ? 1 : 2);
     const watchedFromMs = performance.now();
     for (;;) {
       const serving = this.#serving();
@@ -129,7 +185,7 @@ class Trial {
 
   /** The member that commits on new connections, if there is exactly one. */
   #serving() {
-    const all = this.#rig.cluster.members.flatMap((member) => {
+    const all = this.#rig.members.flatMap((member) => {
       const streak = this.#clients.streak(member);
       return streak === undefined ? [] : [{ member, ...streak }];
     });
@@ -155,6 +211,7 @@ class Trial {
       if (member !== primary && !(await until('it follows', follows, 1_000).catch(() => false)))
         return `the healthy member ${member.name} does not stream from ${primary.name}`;
     }
+    if ([...this.#intact].some(([member, identity]) => dataIdentity(member) !== identity)) return CLONED;
     return this.#copies.wereAllDiscarded ? DISCARDED : undefined;
   }
 
@@ -165,11 +222,12 @@ class Trial {
 
 /** Waiting can bring a member back, but not a commit or discarded data. */
 function mayImprove({ problem, lost = [] }: Verdict): boolean {
-  return problem !== undefined && problem !== DISCARDED && lost.length === 0;
+  return problem !== undefined && problem !== DISCARDED && problem !== CLONED && lost.length === 0;
 }
 
-function describeVerdict({ problem, seconds, servedBy, lost }: Verdict): string {
+function describeVerdict({ problem, seconds, servedBy, lost, advice }: Verdict): string {
   const parts = [
+    advice === undefined ? undefined : `the operator runs ${advice}`,
     problem === undefined ? undefined : `FAILED: ${problem}`,
     servedBy === undefined ? undefined : `${servedBy} commits after ${seconds} s`,
     lost === undefined ? undefined : `${lost.length} lost`,
@@ -181,26 +239,23 @@ export function describeOutcome(outcome: Outcome): string {
   return outcome.map((verdict) => `after ${verdict.after}: ${describeVerdict(verdict)}`).join('; ');
 }
 
-export function cellName({ victim, mishap }: Cell): string {
-  return `${victim} ${mishap.name}`;
-}
-
 /** Keeps the members' logs, and what the clients saw, in a directory below `logs`. */
-export async function runCell(agent: Agent, { victim, mishap }: Cell, logs: string): Promise<Outcome> {
-  const dir = join(logs, `${victim}-${mishap.name}`);
+export async function runCell(agent: Agent, cell: Cell, logs: string): Promise<Outcome> {
+  const { victim, mishap, seed } = cell;
+  const dir = join(logs, seed === undefined ? `${victim}-${mishap.name}` : `seed-${seed}`);
   await rm(dir, { recursive: true, force: true });
   await mkdir(dir, { recursive: true });
-  const rig = await Rig.create(agent);
+  const rig = await Rig.create(agent, cell);
   let trial: Trial | undefined;
-  let server: Server | undefined;
+  let servers: readonly Server[] = [];
   try {
     const roles = await rig.start();
-    server = serverOf(roles[victim]);
-    trial = new Trial(rig, agent, roles[victim], roles.ca);
-    return await trial.run(mishap, roles.primary, server);
+    servers = rig.members.map((member) => serverOf(member));
+    trial = new Trial(rig, agent, cell, { victim: roles[victim], ca: roles.ca });
+    return await trial.run(roles.primary, serverOf(roles[victim]));
   } finally {
     await writeFile(join(dir, 'clients.log'), `${trial?.notes.join('\n') ?? 'the cluster did not start'}\n`);
     await rig.stop(dir);
-    await server?.removeSharedMemory();
+    for (const server of servers) await server.removeSharedMemory();
   }
 }

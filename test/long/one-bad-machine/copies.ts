@@ -24,7 +24,7 @@ export class Copies {
   async watch(): Promise<void> {
     while (!this.#isStopped) {
       const copies = await Promise.all([...this.#good.keys()].map((member) => this.#hasCopy(member)));
-      this.wereAllDiscarded ||= !copies.includes(true);
+      this.wereAllDiscarded ||= copies.length > 0 && !copies.includes(true);
       await sleep(POLL_MS);
     }
   }

@@ -3,19 +3,25 @@ import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { agentAt } from './agents.ts';
-import { cellName, describeOutcome, runCell, VICTIMS } from './cell.ts';
-import { MISHAPS } from './mishaps.ts';
+import { describeOutcome, runCell } from './cell.ts';
+import { cellName, cellOf, SAMPLE, tableCells, VICTIMS } from './variations.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { only: { type: 'string', default: '' }, workers: { type: 'string', default: '1' } },
+  options: {
+    seeds: { type: 'string' },
+    only: { type: 'string', default: '' },
+    workers: { type: 'string', default: '1' },
+  },
 });
 const [root] = positionals.map((path) => resolve(path));
 const workers = Number(values.workers);
-const cells = VICTIMS.flatMap((victim) => MISHAPS.map((mishap) => ({ victim, mishap })));
+const seeds = values.seeds?.split(',').map(Number) ?? SAMPLE;
+const table = values.seeds === undefined ? VICTIMS.flatMap((victim) => tableCells(victim)) : [];
+const cells = [...table, ...seeds.map((seed) => cellOf(seed))];
 const waiting = cells.filter((cell) => new RegExp(values.only).test(cellName(cell)));
-if (root === undefined || waiting.length === 0 || !(workers >= 1)) {
-  console.error('usage: main.ts KORNAK_CHECKOUT|PATRONI_SOURCE [--only PATTERN] [--workers N]');
+if (root === undefined || waiting.length === 0 || !(workers >= 1) || !seeds.every((seed) => Number.isInteger(seed))) {
+  console.error('usage: main.ts KORNAK_CHECKOUT|PATRONI_SOURCE [--seeds N,N] [--only PATTERN] [--workers N]');
   process.exit(2);
 }
 

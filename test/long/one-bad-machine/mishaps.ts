@@ -1,4 +1,4 @@
-// What an operator or a broken script does to one machine. Nothing repairs it.
+// What an operator or a broken script does to a machine.
 import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 
 export interface Mishap {
@@ -12,14 +12,22 @@ export interface Mishap {
   readonly restartsAgent?: true;
   /** On a primary, this is an exception in docs/availability/what-can-be-lost.md. The cluster must serve again after the crash. */
   readonly refusesOnlyClients?: true;
+  /** Runs a moment later. Unless `repair` is set, the data is then intact, and no member may be cloned. */
+  readonly undo?: string;
+  /** Only the data is damaged, and this is what makes the member useful again. */
+  readonly repair?: 'a clone' | 'reinit' | 'none needed';
+  readonly onlyOn?: 'standby';
+  /** The member is stopped meanwhile, and the primary removes the WAL that it needs. */
+  readonly outrunsMember?: true;
 }
 
 const SWAP = 'mv "$DATA" "$DATA.old"; mv -T "$DATA.new" "$DATA"';
 
+/** The table. Nothing undoes these. */
 export const MISHAPS: readonly Mishap[] = [
-  { name: 'data-emptied', script: 'remove "$DATA"/*' },
-  { name: 'data-deleted', script: 'remove "$DATA"' },
-  { name: 'data-moved', script: 'mv "$DATA" "$DATA.old"' },
+  { name: 'data-emptied', script: 'remove "$DATA"/*', repair: 'a clone' },
+  { name: 'data-deleted', script: 'remove "$DATA"', repair: 'a clone' },
+  { name: 'data-moved', script: 'mv "$DATA" "$DATA.old"', repair: 'a clone' },
   {
     name: 'backup-unpacked',
     script: `remove "$DATA"/*; tar -xf "$BACKUP/base.tar" -C "$DATA"
@@ -30,6 +38,7 @@ export const MISHAPS: readonly Mishap[] = [
     prepare: `install -d -m 700 -o postgres -g postgres "$DATA.new"
       tar -xf "$BACKUP/base.tar" -C "$DATA.new"; tar -xf "$BACKUP/pg_wal.tar" -C "$DATA.new/pg_wal"`,
     script: SWAP,
+    repair: 'a clone',
   },
   {
     name: 'new-cluster-swapped-in',
@@ -38,9 +47,9 @@ export const MISHAPS: readonly Mishap[] = [
   },
   { name: 'data-chown-root', script: 'again chown -R root:root "$DATA"' },
   { name: 'data-chmod-777', script: 'again chmod -R 777 "$DATA"' },
-  { name: 'base-deleted', script: 'remove "$DATA/base"' },
-  { name: 'database-deleted', script: 'remove "$DATA/base/$DATABASE_OID"' },
-  { name: 'global-deleted', script: 'remove "$DATA/global"' },
+  { name: 'base-deleted', script: 'remove "$DATA/base"', repair: 'a clone' },
+  { name: 'database-deleted', script: 'remove "$DATA/base/$DATABASE_OID"', repair: 'a clone' },
+  { name: 'global-deleted', script: 'remove "$DATA/global"', repair: 'reinit' },
   { name: 'control-truncated', script: 'truncate -c -s 0 "$DATA/global/pg_control"' },
   { name: 'wal-deleted', script: 'remove "$DATA"/pg_wal/0*' },
   { name: 'wal-truncated', script: 'truncate -c -s 0 "$DATA"/pg_wal/0*' },
@@ -63,4 +72,38 @@ export const MISHAPS: readonly Mishap[] = [
   { name: 'agent-state-chown-root', script: 'again chown -R root:root $AGENT_STATE' },
   { name: 'postgres-programs-deleted', script: 'remove "$POSTGRES"' },
   { name: 'agent-programs-deleted', script: 'remove "$AGENT"' },
+];
+
+/** These matter only in a cluster that is short of members. */
+export const OTHER_MISHAPS: readonly Mishap[] = [
+  // The agent checks the databases every 10 s.
+  { name: 'unused-database-deleted', script: 'remove "$DATA/base/$UNUSED_OID"; sleep 10', repair: 'none needed' },
+  { name: 'wal-outrun', script: '', outrunsMember: true, onlyOn: 'standby', repair: 'none needed' },
+];
+
+function renamed(name: string, path: string): Mishap {
+  return { name: `${name}-renamed`, script: `mv "${path}" "${path}.old"`, undo: `mv -T "${path}.old" "${path}"` };
+}
+
+export const UNDONE_MISHAPS: readonly Mishap[] = [
+  renamed('data', '$DATA'),
+  renamed('base', '$DATA/base'),
+  renamed('global', '$DATA/global'),
+  renamed('control', '$DATA/global/pg_control'),
+  renamed('xact', '$DATA/pg_xact'),
+  renamed('certificates', '$TLS'),
+  renamed('postgres-programs', '$POSTGRES'),
+  { name: 'data-linked', script: 'mv "$DATA" "$DATA.old"; sleep 0.05; ln -s "$DATA.old" "$DATA"', undo: '' },
+  {
+    ...renamed('base', '$DATA/base'),
+    name: 'base-copied-back',
+    undo: 'cp -a "$DATA/base.old" "$DATA/base"',
+    repair: 'a clone',
+  },
+  { name: 'data-chmod-undone', script: 'again chmod 777 "$DATA"', undo: 'chmod 700 "$DATA"' },
+  {
+    name: 'wal-chown-undone',
+    script: 'again chown -R root:root "$DATA/pg_wal"',
+    undo: 'again chown -R postgres:postgres "$DATA/pg_wal"',
+  },
 ];

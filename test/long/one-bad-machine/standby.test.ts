@@ -1,3 +1,4 @@
-import { testMishaps } from './table.ts';
+import { testCells } from './table.ts';
+import { tableCells } from './variations.ts';
 
-testMishaps('standby');
+testCells(tableCells('standby'));
