@@ -2,9 +2,9 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { look } from '../../src/postgres/disk/look.ts';
-import { standby } from '../support/core-builders.ts';
-import { SERVER, watched } from '../support/watched-directory.ts';
+import { look } from '../../../src/postgres/disk/look.ts';
+import { standby } from '../../support/core-builders.ts';
+import { SERVER, watched } from '../../support/watched-directory.ts';
 
 const [AWAY, BACK] = ['mv base base.old', 'mv -T base.old base'];
 const PATIENCE = { timeout: 10_000, interval: 10 };
