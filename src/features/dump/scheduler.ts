@@ -12,9 +12,11 @@ export function schedulerEntries(entries: Entries): { readonly all: Entries; rea
   return { all, dependents: except(all, own) };
 }
 
-/** pg_dump starts each object with a comment. Both parts keep the settings that precede the first object. */
+/** pg_dump starts each object with a comment. Both parts keep the settings that precede the first object, but not the DROP statements of --clean. */
 const SCRIPT_FILTER = String.raw`
+  !started && part == "only" && !/^(SET |SELECT pg_catalog.set_config|.restrict |-- )/ { next }
   !copying && /^-- (Data for )?Name: .*; Type: .*; Schema: / {
+    started = 1
     own = ($0 ~ objects)
     skipping = own != (part == "only")
     data = /^-- Data/

@@ -181,6 +181,18 @@ test("a dropped owner's pg_cron jobs pass to the current one", async () => {
   expect(await lab.server.sql("select to_regrole('app') as value")).toBe('null');
 });
 
+test("pg_cron's part of a script from pg_dump --clean does not drop the restored tables", async () => {
+  const { server, restore } = await start(15, { shared_preload_libraries: 'pg_cron', 'cron.database_name': 'shop' });
+  await server.sql('create extension pg_cron; create table kept as select 1 as value', 'shop');
+  const file = `${server.dir}/shop.sql`;
+  await server.run('pg_dump', '--clean', '--if-exists', '-f', file, 'shop');
+  await server.sql('drop database shop with (force)');
+
+  await restore({ file, as: 'shop' });
+
+  expect(await server.sql("select value from kept where to_regclass('cron.job') is not null", 'shop')).toBe('1');
+});
+
 describeVersions([18], 'a name that is used twice on PostgreSQL %i', (version) => {
   test("another cluster's logins do not join a live database's roles", async () => {
     const { server, dumpShop } = await start(version);
