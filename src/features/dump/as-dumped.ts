@@ -68,7 +68,11 @@ export async function loadScratch(job: Job): Promise<Loaded> {
   if (source.format === 'custom') return loadArchive(scratchLoad(job), dump, settingsOf(job));
   // A script that somebody wrote may rely on its triggers.
   const client = superuserClient(job, scratch, source.isDump === true ? UNUSED_DATABASE : {});
-  return { views: await runScript(target, source, psql(target, client)), notes: [], unfinished: [] };
+  return {
+    views: await runScript({ target, database: scratch }, source, psql(target, client)),
+    notes: [],
+    unfinished: [],
+  };
 }
 
 /** `changes` run in the same transaction, so that pg_cron never sees the jobs without them. */

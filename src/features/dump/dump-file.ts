@@ -15,6 +15,8 @@ export interface DumpFile {
   readonly hasLookup?: boolean;
   /** Whether a plain script fills materialized views. */
   readonly hasViews?: boolean;
+  /** Whether a script from pg_dump may have a trigger that needs the operator of an extension. */
+  readonly hasComparisons?: boolean;
 }
 
 const OVERLAP_CHARS = 64;
@@ -38,7 +40,7 @@ export async function checkedFile(path: string, signal: AbortSignal): Promise<Du
 /** psql would accept a truncated script. */
 async function checkScript(chunks: AsyncIterable<Buffer>): Promise<Omit<DumpFile, 'path' | 'format'>> {
   let [tail, isDump, isComplete, hasScheduler] = ['\n', false, false, false];
-  let [hasLookup, hasViews] = [false, false];
+  let [hasLookup, hasViews, hasComparisons] = [false, false, false];
   for await (const chunk of chunks) {
     const text = tail + chunk.toString('latin1');
     checkText(text, tail === '\n');
@@ -47,10 +49,11 @@ async function checkScript(chunks: AsyncIterable<Buffer>): Promise<Omit<DumpFile
     hasScheduler ||= text.includes('\n-- Name: pg_cron; Type: EXTENSION;');
     hasLookup ||= text.includes(LOOKUP_HEADING);
     hasViews ||= text.includes('; Type: MATERIALIZED VIEW DATA;');
+    hasComparisons ||= text.includes(' IS DISTINCT FROM ');
     tail = text.slice(-OVERLAP_CHARS);
   }
   if (isDump && !isComplete) throw new Error('it is truncated');
-  return { isDump, hasScheduler, hasLookup, hasViews };
+  return { isDump, hasScheduler, hasLookup, hasViews, hasComparisons: isDump && hasComparisons };
 }
 
 function checkText(text: string, isStart: boolean): void {

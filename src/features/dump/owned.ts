@@ -51,9 +51,10 @@ const EXTENSION = new RegExp(`^CREATE EXTENSION IF NOT EXISTS ${NAME} WITH SCHEM
 const OMITTED = `^-- Name: (.*); Type: (${OMITTED_TYPES})[A-Z ]*;`;
 const SKIPPED = `; Type: (ACL|DEFAULT ACL|EXTENSION|SECURITY LABEL);|^-- Name: (EXTENSION|${OMITTED_TYPES}) .*; Type: COMMENT;`;
 
-/** Does for a plain script what --no-owner and --no-tablespaces do, and leaves the data of COPY alone. */
+/** Does for a plain script what --no-owner and --no-tablespaces do, and leaves the data of COPY alone. The extensions exist already, and --clean must not drop them. */
 const WITHOUT_OWNERS = String.raw`
-  !copying && /^-- (Data for )?Name: / { data = /^-- Data/ }
+  !copying && /^-- (Data for )?Name: / { data = /^-- Data/; started = 1 }
+  !started && /^DROP (EXTENSION|SCHEMA) / { next }
   !data && /^(ALTER .* OWNER TO .*|SET SESSION AUTHORIZATION .*);\r?$/ { next }
   !copying && /^SET default_tablespace = / { next }
   !data && !/^CREATE SCHEMA IF NOT EXISTS / { sub(/^CREATE SCHEMA /, "CREATE SCHEMA IF NOT EXISTS ") }
@@ -220,7 +221,7 @@ async function loadScript({ target, source }: Job, loader: Loader): Promise<Load
   if (source.isDump !== true)
     await asSuperuser(target, (query) => query(`ALTER ROLE ${loader.name} RESET session_replication_role`));
   const views = await runScript(
-    target,
+    { target, database: loader.name },
     source,
     { words: scriptFilter('except', [OMITTED, SKIPPED]) },
     awk(WITHOUT_OWNERS),

@@ -103,7 +103,8 @@ describeVersions([13, 18], 'on PostgreSQL %i', (version) => {
   test('a table returns under its name beside its renamed original, which is left alone', async () => {
     const { server, as, restore } = await start(
       version,
-      `create table orders (id serial primary key, day int, zone int) partition by list (id); create table few partition of orders default;
+      `create extension btree_gist; create table orders (id serial primary key, day int, zone int) partition by list (id); create table few partition of orders default;
+      alter table few add exclude using gist (zone with =);
       create index by_day on orders (day); comment on index by_day is 'daily'; create table by_day_restored ();
       create statistics spread on day, zone from few; comment on statistics spread is 'related'; insert into orders default values`,
     );

@@ -14,6 +14,7 @@ const INDEXED = [
   ['no_varchar', 'short varchar', "select $1 in ('a', 'b') -- not like items"],
   ['no_enum', 'mood mood', "select mood = 'ok'"],
   ['no_number', 'id int', 'select id % 2 = 0 and id+1>-1'],
+  ['no_date', 'day date', "select (day - date '2020-01-01')::text = ''"],
   ['no_qualified', 'label text', "select public.no_text($1) and $1 = 'x'"],
   ['yes_citext', 'email citext', "select $1 = 'A@B'"],
   ['yes_like', 'email citext', "select $1 like 'A%'"],
@@ -23,6 +24,7 @@ const INDEXED = [
   ['yes_callee', 'label text', 'select public.yes_cast($1)'],
   ['yes_row', 'pair pair', "select ($1).email = 'A@B'"],
   ['yes_similar', 'label text', "select $1 % 'a@b'"],
+  ['yes_built', 'id int', 'select (array[id] + 1) is null'],
   ['yes_array', 'numbers int[]', 'select $1 @> array[1]'],
 ] as const;
 
@@ -41,7 +43,7 @@ describeVersions([15, 18], 'on PostgreSQL %i', (version) => {
       create function folded(text) returns citext immutable language sql as 'select $1::public.citext';
       create function checked(citext) returns bool immutable language sql as $$select $1 = 'A@B'$$;
       create table items (id int, label text, short varchar, mood mood, email citext check (checked(email)), address address,
-        pair pair, numbers int[]);
+        pair pair, numbers int[], day date);
       insert into items values (1, 'a@b', 'a', 'ok', 'a@b', 'a@b', row('a@b'), '{1}'); ${indexed.join('; ')};
       ${INDEXED.map(([name]) => `alter function ${name} reset all`).join('; ')}`,
     );
@@ -88,6 +90,25 @@ describeVersions([15, 18], 'on PostgreSQL %i', (version) => {
     expect(await server.sql("select 'a'::ltree operator(public.=) 'a' as value", 'shop')).toBe('true');
     expect(readFileSync(`${server.dir}/log`, 'utf8')).not.toMatch(/SET search_path (=|TO) [^;\n]*public/);
   });
+});
+
+test('such a trigger also returns from a plain SQL file', async () => {
+  const { server, as, restore } = await startWithDatabase(15);
+  await as(
+    'app',
+    'shop',
+    `create extension ltree; create table folders as select 'a'::ltree as path;
+    create function moved() returns trigger language plpgsql as 'begin return new; end';
+    create trigger moved after update on folders for each row when (old.path is distinct from new.path and new.path = 'a') execute function moved();
+    comment on trigger moved on folders is 'ü'`,
+  );
+  const file = `${server.dir}/shop.sql`;
+  await server.run('pg_dump', '--clean', '--if-exists', '-f', file, 'shop');
+  const shape = (database: string) => definitionsOf(server, database, '--no-owner', '--no-acl', '--table=folders');
+  for (const request of COPIES) {
+    expect(await restore({ file, ...request })).toMatchObject({ rows: 1 });
+    expect(await shape(request.as)).toEqual(await shape('shop'));
+  }
 });
 
 test("a superuser's materialized view is filled without what another role has put into the path", async () => {

@@ -111,3 +111,13 @@ test('an index and a view that fail on the rows do not cost the import, to which
   await as('shop', `truncate items; insert into items values (1); ${problem?.message.replace(/.*/, '')}`);
   expect(await as('reader', "select share || to_regclass('by_share')::text as value from shares")).toBe('1by_share');
 });
+
+test("rows follow those that their check reads, and the check's function keeps no search path", async () => {
+  const schema = `create table zones as select 1 as id; comment on schema public is 'ours';
+    create function known(int) returns bool language sql as 'select exists (select from zones where id = $1)';
+    create table "Addresses" (zone int check (known(zone))); insert into "Addresses" values (1)`;
+  const [hosted, server] = await Promise.all([startHosted(15, schema), LoneServer.start(15)]);
+  await startImport(targetOn(server), requestFor(hosted, { jobs: 1 }));
+  const state = `select concat(zone, proconfig, obj_description('public'::regnamespace)) as value from "Addresses", pg_proc where proname = 'known'`;
+  expect(await server.sql(state, 'shop')).toBe('1ours');
+});

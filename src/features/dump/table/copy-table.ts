@@ -137,10 +137,7 @@ async function takeComparisons(job: Job, selection: readonly string[]): Promise<
   const operators = await tools.sql(database, readOperators);
   if (operators === undefined) return [];
   const entries = await scratchDefinitions(job, selection);
-  const userOperators = job.dump.entries.filter(({ type, name }) => type === 'OPERATOR' && name === '=');
-  const taken = hiddenComparisons(entries).filter(
-    ({ sql }) => !userOperators.some(({ schema }) => sql.includes(`OPERATOR(${schema}.=)`)),
-  );
+  const taken = hiddenComparisons(entries).filter(({ sql }) => operators.suits(sql));
   await tools.sql(scratch, async (query) => {
     await query('SET session_replication_role = replica');
     for (const [, kind, name, schema, table] of taken.map(({ sql }) => DEFINED.exec(sql) ?? []))

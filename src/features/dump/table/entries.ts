@@ -118,9 +118,12 @@ export function scratchEntries(
     ({ type, sql }) => /^(TABLE|TYPE|DOMAIN)$/.test(type) && OBJECT_COLUMN.test(sql),
   );
   const nameable = namesObjects ? entries.filter(({ section, type }) => section === 'pre-data' && type !== '') : [];
+  // The dump does not say which extension has the default operator class of an exclusion constraint.
+  const hasExclusion = required.some(({ sql }) => sql.includes(' EXCLUDE USING '));
+  const extensions = hasExclusion ? entries.filter(({ type }) => type === 'EXTENSION') : [];
   const definitions = withDependents(
     entries,
-    withNeeded(entries, [...required, ...named, ...nameable]),
+    withNeeded(entries, [...required, ...named, ...nameable, ...extensions]),
     ({ type }) => type === 'ACL',
   );
   return { required, definitions, lookups: except(rowsOf(entries, named), own) };

@@ -49,7 +49,7 @@ export async function copyDatabase(copy: Copy, slot?: SlotSnapshot): Promise<Cop
           survey.tables.filter(({ filter }) => filter !== null),
         );
       });
-      await withGrowth(copy, 'copying rows', (current) => copyRows(current, survey.tables, snapshot));
+      await withGrowth(copy, 'copying rows', (current) => copyRows(current, survey.tables, snapshot, schema.entries));
       return { load: schema, notes: refused, ...(await compareSnapshot(copy, source, snapshot)) };
     });
     const unfinished = await withGrowth(copy, 'building indexes', (target) => completeTables({ ...load, target }));

@@ -5,6 +5,8 @@ import { selectRow } from '../../query.ts';
 import type { Adaptations } from '../adapt/adaptations.ts';
 import type { ImportRequest } from '../api.ts';
 import { chunksOf } from '../lists.ts';
+import type { Entries } from '../load/archive.ts';
+import { inLevels } from '../load/named-objects.ts';
 import { OWN_SCHEMAS } from '../source/providers.ts';
 import { LOCK_WAIT_MS } from '../source/session.ts';
 import type { Survey, Table } from '../source/survey.ts';
@@ -87,11 +89,28 @@ function groupsOf(tables: readonly Table[], jobs: number): readonly (readonly Ta
     .toSorted((a, b) => (b[0]?.bytes ?? 0) - (a[0]?.bytes ?? 0));
 }
 
-/** Copies the rows of the tables, and any large objects. */
-export function copyRows(copy: Copy, tables: readonly Table[], snapshot: string): Promise<void> {
+/** Copies the rows of the tables, and any large objects. With the schema's `entries`, a table follows those that its checks may read. */
+export async function copyRows(
+  copy: Copy,
+  tables: readonly Table[],
+  snapshot: string,
+  entries: Entries = [],
+): Promise<void> {
+  const ids = new Map(
+    entries.flatMap(({ id, type, schema, name }) =>
+      type === 'TABLE' ? [[`${schema}.${name}`.replaceAll('"', ''), [id]]] : [],
+    ),
+  );
+  const rows = tables.map((table) => ({ ...table, needs: ids.get(table.name.replaceAll('"', '')) ?? [] }));
+  const [first = [], ...later] = inLevels(entries, rows);
+  await copyPart(copy, first, snapshot, copy.survey.largeObjects > 0);
+  for (const part of later) await copyPart(copy, part, snapshot, false);
+}
+
+function copyPart(copy: Copy, tables: readonly Table[], snapshot: string, hasLargeObjects: boolean): Promise<void> {
   const jobs = jobsOf(copy);
   const items = [
-    ...(copy.survey.largeObjects > 0 ? [['--blobs', '--exclude-schema=*']] : []),
+    ...(hasLargeObjects ? [['--blobs', '--exclude-schema=*']] : []),
     ...groupsOf(tables, jobs).map((group) => ['--strict-names', ...group.map(({ name }) => `--table=${name}`)]),
   ];
   return inParallel(copy, { items, jobs }, async (worker, queue) => {

@@ -8,7 +8,7 @@ import type { Query } from '../../feature.ts';
 import { selectRows } from '../../query.ts';
 import { extensionOf } from '../source/survey.ts';
 import { asSuperuser } from '../target.ts';
-import type { Entries } from './archive.ts';
+import { type Entries, except } from './archive.ts';
 import { type Load, restoreEntries } from './run.ts';
 import { runEntries } from './statements.ts';
 
@@ -16,30 +16,28 @@ export interface BorrowedOperators {
   /** The statements that move the operators into `OPERATOR_SCHEMA`, and those that move them back. */
   readonly borrow: string;
   readonly giveBack: string;
-  /** Adjusts the places where a statement does name their schema. */
+  /** Adjusts the places where statements do name their schema. */
   readonly adjust: (sql: string) => string;
+  /** False if they may name an operator of the user's, which `adjust` could not tell from an extension's in the same schema. */
+  readonly suits: (sql: string) => boolean;
 }
 
 export const OPERATOR_SCHEMA = 'kornak_restore_operators';
 
 const HIDES_OPERATOR = / IS DISTINCT FROM |NULLIF\(|CASE [^\n]|JOIN .* USING \(/;
 const OPERATORS = `select distinct on (oprleft, oprright) oprnamespace::regnamespace::text as schema,
-    format('(%s, %s)', oprleft::regtype, oprright::regtype) as arguments
+    format('(%s, %s)', oprleft::regtype, oprright::regtype) as arguments,
+    exists (select from pg_operator u where (u.oprname, u.oprnamespace) = (o.oprname, o.oprnamespace) and ${extensionOf('u')} is null) as "isShared"
   from pg_operator o where oprname = '=' and oprkind = 'b' and oprnamespace <> 'pg_catalog'::regnamespace and ${extensionOf('o')} is not null`;
 const QUALIFIED_OR_QUOTED = /OPERATOR\(("(?:[^"]|"")+"|\w+)\.=\)|'[^']*'|"[^"]*"/g;
 
-/** One that needs an operator of the user's is left to pg_restore, because `adjust` could not tell that from an extension's. */
 export function hiddenComparisons(entries: Entries): Entries {
-  const operators = new Set(entries.flatMap(({ id, type, name }) => (type === 'OPERATOR' && name === '=' ? id : [])));
-  return entries.filter(
-    ({ type, sql, needs }) =>
-      /^(TRIGGER|POLICY)$/.test(type) && HIDES_OPERATOR.test(sql) && !needs.some((id) => operators.has(id)),
-  );
+  return entries.filter(({ type, sql }) => /^(TRIGGER|POLICY)$/.test(type) && HIDES_OPERATOR.test(sql));
 }
 
 /** Undefined if no extension of this database has such an operator. */
 export async function readOperators(query: Query): Promise<BorrowedOperators | undefined> {
-  const operators = await selectRows<{ schema: string; arguments: string }>(query, OPERATORS);
+  const operators = await selectRows<{ schema: string; arguments: string; isShared: boolean }>(query, OPERATORS);
   if (operators.length === 0) return undefined;
   const own = identifier(OPERATOR_SCHEMA);
   return {
@@ -51,6 +49,7 @@ export async function readOperators(query: Query): Promise<BorrowedOperators | u
       ...operators.map((it) => `ALTER OPERATOR ${own}.= ${it.arguments} SET SCHEMA ${it.schema};`),
       `DROP SCHEMA ${own};`,
     ].join('\n'),
+    suits: (sql) => !operators.some(({ schema, isShared }) => isShared && sql.includes(`OPERATOR(${schema}.=)`)),
     adjust: (sql) =>
       sql.replaceAll(QUALIFIED_OR_QUOTED, (text, schema?: string) =>
         operators.some((it) => it.schema === schema) ? `OPERATOR(${own}.=)` : text,
@@ -59,15 +58,23 @@ export async function readOperators(query: Query): Promise<BorrowedOperators | u
 }
 
 /** The database must not be in use. If this throws, it is left with the operators in the wrong schema, and must be dropped. */
+export async function whileBorrowed(
+  { target, database }: Pick<Load, 'target' | 'database'>,
+  operators: BorrowedOperators,
+  work: () => Promise<unknown>,
+): Promise<void> {
+  const settings = 'SET LOCAL synchronous_commit = local; SET LOCAL session_replication_role = replica';
+  await asSuperuser(target, (query) => query(`${settings}; ${operators.borrow}`), database);
+  await work();
+  await asSuperuser(target, (query) => query(`${settings}; ${operators.giveBack}`), database);
+}
+
 export async function loadComparisons(load: Load, entries: Entries): Promise<void> {
   if (entries.length === 0) return;
-  const { target, database } = load;
-  const operators = await asSuperuser(target, readOperators, database);
-  if (operators === undefined) return restoreEntries(load, entries);
-  const run = (statements: string): Promise<unknown> =>
-    asSuperuser(target, (query) => query(`SET LOCAL synchronous_commit = local; ${statements}`), database);
-  await run(operators.borrow);
-  const adjusted = entries.map((entry) => ({ ...entry, sql: operators.adjust(entry.sql) }));
-  await runEntries(load, adjusted, OPERATOR_SCHEMA);
-  await run(operators.giveBack);
+  const operators = await asSuperuser(load.target, readOperators, load.database);
+  const suited = entries.filter(({ sql }) => operators?.suits(sql));
+  await restoreEntries(load, except(entries, suited));
+  if (operators === undefined || suited.length === 0) return;
+  const adjusted = suited.map((entry) => ({ ...entry, sql: operators.adjust(entry.sql) }));
+  await whileBorrowed(load, operators, () => runEntries(load, adjusted, OPERATOR_SCHEMA));
 }

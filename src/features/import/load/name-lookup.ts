@@ -29,7 +29,7 @@ export interface Named {
   readonly requires: readonly string[] | null;
   /** Whether pg_catalog has a function or an operator with the same signature. */
   readonly isHidden: boolean;
-  /** Whether it is a function or an operator that needs a string or an array. */
+  /** Whether it is a function or an operator that needs a string. */
   readonly refusesNumbers: boolean;
 }
 
@@ -44,6 +44,10 @@ interface Catalog {
   readonly names: readonly Named[];
   readonly links: readonly TypeLink[];
 }
+
+/** The type's OID. intarray overloads common operators for it, so it is followed like the types of extensions. */
+export const INTEGER_ARRAY = '1007';
+const MAKES_ARRAYS = /array|[[{]|_int[24]|pg_/i;
 
 function keyOf({ schema, name }: Pick<Named, 'schema' | 'name'>): string {
   return `${schema}\0${name}`;
@@ -72,6 +76,7 @@ export function pathFinder(
   const typesIn = (routine: Body): ReadonlySet<string> => {
     const named = mentionsOf(routine).qualified.flatMap((name) => names.get(keyOf(name)) ?? []);
     const types = new Set([...routine.types, ...named.flatMap(({ yields }) => yields)]);
+    if (MAKES_ARRAYS.test(routine.body)) types.add(INTEGER_ARRAY);
     for (const type of types) for (const { target } of links.get(type) ?? []) types.add(target);
     return types;
   };

@@ -68,7 +68,10 @@ export function rowsOf(entries: Entries, chosen: Entries): Entries {
 }
 
 /** Divides `rows` into parts to be loaded in turn, so that a table follows those that its checks and generated columns may read. */
-export function inLevels(entries: Entries, rows: Entries): readonly Entries[] {
+export function inLevels<Rows extends Pick<ArchiveEntry, 'needs'>>(
+  entries: Entries,
+  rows: readonly Rows[],
+): readonly (readonly Rows[])[] {
   const reach = reachFinder(entries);
   const tablesIn = (some: Entries): readonly string[] => some.flatMap(({ id, type }) => (type === 'TABLE' ? id : []));
   const shared = tablesIn(reach(entries.filter(isUnnamed)));
@@ -84,14 +87,14 @@ export function inLevels(entries: Entries, rows: Entries): readonly Entries[] {
       read.filter((each) => each !== id),
     );
   }
-  const levels: Entries[] = [];
+  const levels: (readonly Rows[])[] = [];
   for (let left = rows; left.length > 0;) {
     const read = new Set(left.flatMap(({ needs }) => needs.flatMap((table) => readBy.get(table) ?? [])));
-    const unread = left.filter(({ needs }) => !needs.some((table) => read.has(table)));
+    const isRead = ({ needs }: Rows): boolean => needs.some((table) => read.has(table));
     // Tables that name each other have no right order.
-    const last = unread.length === 0 ? left : unread;
-    levels.unshift(last);
-    left = except(left, last);
+    if (left.every(isRead)) return [left, ...levels];
+    levels.unshift(left.filter((each) => !isRead(each)));
+    left = left.filter(isRead);
   }
   return levels;
 }

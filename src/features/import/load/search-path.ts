@@ -9,7 +9,7 @@ import { SCHEMAS } from '../source/signature.ts';
 import { extensionOf } from '../source/survey.ts';
 import { asSuperuser, type Primary } from '../target.ts';
 import type { Entries } from './archive.ts';
-import { type Body, type Named, pathFinder, type TypeLink } from './name-lookup.ts';
+import { type Body, INTEGER_ARRAY, type Named, pathFinder, type TypeLink } from './name-lookup.ts';
 import { OWNER_CAN_REFRESH } from './views.ts';
 
 /** `name` is the function's signature. */
@@ -76,11 +76,11 @@ const NAMES = `with callable(namespace, name, arguments, results) as (
   select nspname as schema, name, yields::text[], requires::text[], "isHidden", "refusesNumbers" from (
     select namespace, name, results, case when cardinality(arguments) = any(counts) then nullif(array(
         select t.oid from pg_type t left join pg_type e on e.oid = t.typelem
-        where t.oid = any(arguments) and t.oid >= 16384 and coalesce(e.typtype, t.typtype) in ('b', 'e', 'r', 'm')
+        where t.oid = any(arguments) and (t.oid >= 16384 or t.oid = ${INTEGER_ARRAY}) and coalesce(e.typtype, t.typtype) in ('b', 'e', 'r', 'm')
           and not exists (select from pg_cast where casttarget = t.oid and castsource < 16384 and castcontext = 'i'
             and not signatures ? array_replace(arguments, t.oid, castsource)::text)), '{}') end,
       coalesce(signatures ? arguments::text, false),
-      exists (select from pg_type t where t.oid = any(arguments) and t.oid < 16384 and typcategory in ('S', 'A'))
+      exists (select from pg_type t where t.oid = any(arguments) and t.oid < 16384 and typcategory = 'S')
     from callable left join builtin using (name) where namespace <> 'pg_catalog'::regnamespace
     union all select typnamespace, typname, array[oid], null, false, false from pg_type
     union all select namespace, name, '{}', null, false, false from (select relnamespace, relname from pg_class where relkind = 'S'
@@ -89,13 +89,14 @@ const NAMES = `with callable(namespace, name, arguments, results) as (
   ) names(namespace, name, yields, requires, "isHidden", "refusesNumbers")
   join pg_namespace n on n.oid = namespace where nspname !~ '^(pg_|information_schema$)'`;
 
+/** intarray also accepts an array of smallint. */
 const TYPE_LINKS = `select distinct source::text, target::text from (
-    select oid, unnest(array[typelem, typarray, typbasetype]) from pg_type
-    union all select reltype, atttypid from pg_attribute join pg_class c on c.oid = attrelid where atttypid >= 16384
-    union all select rngtypid, rngsubtype from pg_range
+    select oid, unnest(array[typelem, typarray, typbasetype]) from pg_type where oid >= 16384
+    union all select reltype, atttypid from pg_attribute join pg_class c on c.oid = attrelid where reltype >= 16384
     union all select objid, refobjid from pg_depend where classid = 'pg_type'::regclass and refclassid = classid
-    union all select castsource, casttarget from pg_cast where castcontext = 'i') links(source, target)
-  where source >= 16384 and target >= 16384`;
+    union all select castsource, casttarget from pg_cast where castcontext = 'i' and castsource >= 16384
+    union all select 'int2[]'::regtype, ${INTEGER_ARRAY}::oid) links(source, target)
+  where target >= 16384 or target in (${INTEGER_ARRAY}, 'int2[]'::regtype)`;
 
 /** Returns the `candidates` among the `routines` that need a path. */
 async function needingPath(
