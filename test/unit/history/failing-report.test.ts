@@ -37,3 +37,13 @@ test('errors are not said to be up from a larger number', async () => {
   const { verdict } = await reportAfter(() => [], { errors: { deadlock: 30 } }, { errors: { constraint: 40 } });
   expect(verdict?.summary).toContain('180 errors of one kind, up from 0');
 });
+
+test.each([
+  [SLICE_MS, 'worse', ['connections']],
+  [-SLICE_MS, 'same', []],
+])('a proxy that filled up at %i ms makes the period %s', async (atMs, state, kinds) => {
+  const pg1 = Array.from({ length: 12 }, (_, step) => sliceOf(START + (step - 6) * SLICE_MS, []));
+  const marks = [{ at_ms: START + atMs, kind: 'alert', text: 'alert proxy_full' }];
+  const { verdict, findings } = await reportOf({ pg1 }, 6, { marks });
+  expect([verdict?.state, findings.map(({ kind }) => kind)]).toEqual([state, kinds]);
+});

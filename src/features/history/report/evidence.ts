@@ -25,6 +25,8 @@ export interface Evidence {
   readonly blockers: LoadReport['blockers'];
   /** With those from just before the period. */
   readonly marks: readonly Mark[];
+  /** A proxy reached its limit on clients during the period. Only its alert tells, because PostgreSQL does not see those clients. */
+  readonly hasProxyFilled: boolean;
 }
 
 /** The time of some queries against that of the same calls at their earlier speed. A different mix of queries does not change it. */
@@ -41,7 +43,7 @@ const TYPICAL = { queries: 3, calls: 10 };
 export function evidenceOf(
   loads: readonly NamedLoad[],
   { ms, beforeMs }: Observed,
-  found: Pick<Evidence, 'queries' | 'blockers' | 'marks'>,
+  found: Pick<Evidence, 'queries' | 'blockers' | 'marks' | 'hasProxyFilled'>,
 ): Evidence {
   const [usages, earlier] = [loads.map((load) => load.usage), loads.map((load) => load.before)];
   const now = totalsOf(usages, ms);

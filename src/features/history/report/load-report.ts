@@ -47,7 +47,8 @@ export function loadReport(
   );
   const points = pointsOf(loads, new Set(queries.slice(0, CHARTED_QUERIES).map(({ row }) => row.key)));
   const marks = distinctMarks(loads.flatMap((load) => load.marks));
-  const evidence = evidenceOf(loads, observed, { queries, blockers, marks });
+  const hasProxyFilled = marks.some((mark) => mark.text === 'alert proxy_full' && mark.at_ms >= steps.from_ms);
+  const evidence = evidenceOf(loads, observed, { queries, blockers, marks, hasProxyFilled });
   const { waits, details } = evidence.now;
   const symptoms = symptomsOf(evidence);
   const lacksLeader = ledMs('points') < ms / 2;

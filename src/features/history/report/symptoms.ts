@@ -103,6 +103,7 @@ function otherTroubles(evidence: Evidence): readonly (string | undefined)[] {
       : undefined,
     errors ?? rollbacks,
     isNewlyFull(evidence) ? 'nearly all connections were in use' : undefined,
+    evidence.hasProxyFilled ? 'a proxy was full' : undefined,
     lag && `${lag.name} was ${durationText(1_000 * lag.seconds)} behind on average`,
   ];
 }

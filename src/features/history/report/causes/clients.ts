@@ -25,6 +25,17 @@ const FAILING_SHARE = 0.1;
 const END_LEAK =
   'If it has leaked them, restart it or end the sessions that "kornakctl sessions" shows, and set idle_in_transaction_session_timeout.';
 
+const FULL_PROXY: Cause = {
+  finding: {
+    kind: 'connections',
+    summary: 'A proxy reached its limit on clients, and served no new ones.',
+    query: null,
+    hint: 'Run "kornakctl alerts list --resolved". The alert proxy_full names the proxy, its limit, and the largest group of clients of a PgBouncer.',
+  },
+  stage: STAGES.failure,
+  ms: 0,
+};
+
 export function clientCauses(evidence: Evidence): readonly Cause[] {
   const pool = poolCause(evidence);
   const connections = connectionsCause(evidence);
@@ -32,7 +43,8 @@ export function clientCauses(evidence: Evidence): readonly Cause[] {
   const errors = errorCauses(evidence, connections === undefined ? [] : ['connections']);
   // A leak logs in for each connection that it keeps, and the clients that it shuts out try again.
   const logins = connections?.stage === STAGES.failure ? undefined : loginsCause(evidence);
-  return [pool, idle, connections, logins, ...errors, lagCause(evidence)].filter((it) => it !== undefined);
+  const proxy = evidence.hasProxyFilled ? FULL_PROXY : undefined;
+  return [pool, idle, connections, proxy, logins, ...errors, lagCause(evidence)].filter((it) => it !== undefined);
 }
 
 /** The statement after which this client paused most. */
