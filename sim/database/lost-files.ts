@@ -36,10 +36,9 @@ function areFilesBack({ disk: { files, lostFiles, lostCopy }, server }: PgHost):
   return server !== undefined || lostFiles.isOneDatabase !== true;
 }
 
-/** A member that lacks one database leads again by way of a standby, which the finding would kill. */
 export function reportedLoss({ disk, server, machine }: PgHost): LostFiles | undefined {
   const { lostFiles, filesAwaitedUntilMs = 0 } = disk;
-  if (lostFiles?.isOneDatabase === true) return server?.role === 'standby' ? undefined : lostFiles;
+  if (lostFiles?.isOneDatabase === true) return lostFiles;
   const mayEnd = server === undefined && machine.agenda.nowMs < filesAwaitedUntilMs;
   return lostFiles && { ...lostFiles, ...(mayEnd && { mayEnd }) };
 }

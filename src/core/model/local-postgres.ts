@@ -216,7 +216,7 @@ export interface LocalPostgres {
   readonly isAheadOfPrimary?: boolean;
   /**
    * It lasts until the same files are back unchanged, the data is replaced, or another server runs on it. The loss of one database
-   * outlasts a restart, but is not reported while the new server is a standby.
+   * outlasts a restart.
    */
   readonly lostFiles?: LostFiles | undefined;
   /** The answer of the current postmaster. It is unknown if none runs, whatever an earlier one reported. */

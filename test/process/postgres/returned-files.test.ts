@@ -2,6 +2,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
+import { DatabaseFiles } from '../../../src/postgres/observe/storage/database-files.ts';
 import { look } from '../../../src/postgres/disk/look.ts';
 import { standby } from '../../support/core-builders.ts';
 import { SERVER, watched } from '../../support/watched-directory.ts';
@@ -200,7 +201,9 @@ describe('with a restart of the agent', () => {
 
 test('a lost database counts after a restart of the server, until it is dropped or the same directory is back', async () => {
   const outcomes = [];
-  for (const rows of [[], [{ changed: '100' }], [{ changed: '200' }], [{ changed: null }]]) {
+  const [original, gone] = [{ changed: '100' }, { changed: null }];
+  const recreated = { ...gone, has_directory: true };
+  for (const checks of [[[]], [[original]], [[{ changed: '200' }]], [[gone]], [[recreated], [original]]]) {
     const { dataDir, stateDir, watch, found, time } = await watched();
     const restarted = { pid: 77, startTicks: 77 };
     const check = (all: readonly object[], postmaster = SERVER.postmaster ?? restarted) => {
@@ -214,11 +217,22 @@ test('a lost database counts after a restart of the server, until it is dropped 
     expect(await found(false)).toMatchObject({ isOneDatabase: true });
     watch.noteLook(await look(dataDir, stateDir), restarted);
     watch.consider({ ...standby(), postmaster: restarted });
-    expect(watch.found).toBeUndefined();
-    watch.consider({ ...SERVER, postmaster: restarted });
     expect(watch.found).toMatchObject({ isOneDatabase: true });
-    await check(rows, restarted);
+    for (const rows of checks) await check(rows, restarted);
     outcomes.push(watch.found?.isOneDatabase);
   }
-  expect(outcomes).toEqual([undefined, undefined, true, true]);
+  expect(outcomes).toEqual([undefined, undefined, true, true, true]);
+});
+
+test('dropping one of two lost databases does not end the finding, also after a restart of the agent', async () => {
+  const files = new DatabaseFiles();
+  const before = { detail: 'gone', isReplaced: false, isOneDatabase: true, database: { oid: '7' } } as const;
+  let nowMs = 0;
+  const lostOf = async (...oids: string[]) => {
+    const rows = oids.map((oid) => ({ oid, datname: oid, changed: null }));
+    const query = (text: string) => Promise.resolve(text.includes('pg_locks') ? [] : rows);
+    const deadline = { clock: { bootMs: () => (nowMs += 10_000) } };
+    return (await files.check({ query } as never, before, deadline as never))?.lost?.database?.oid;
+  };
+  expect([await lostOf('7', '8'), await lostOf('8'), await lostOf()]).toEqual(['7', '8', undefined]);
 });

@@ -157,6 +157,13 @@ describe('a server that has lost files', () => {
     expect(jobOf(decision)?.kind).toBe('startPrimary');
   });
 
+  test('runs as a standby without one database only until another member leads', () => {
+    const server = { ...standby(), lostFiles: { ...DELETED, isOneDatabase: true } } as const;
+    const ruleIn = (keys: ClusterView) => decide(observation({ postgres: server, cluster: keys }), memory()).rule;
+    expect(ruleIn({ ...cluster, leader: undefined })).not.toBe('H15');
+    expect(ruleIn(synchronous('b', []))).toBe('H15');
+  });
+
   test('is not cloned if its files come back after the clone was decided', () => {
     const following = synchronous('b', ['c']);
     const doomed = decide(

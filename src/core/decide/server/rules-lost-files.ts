@@ -10,12 +10,14 @@ import { lostFilesProblem } from './own-fitness.ts';
 
 /**
  * Without a successor, the open files of a primary may be the only copy of its data. Replaced files are damaged by every write.
- * A primary that lacks only one database is left to H20, which first lets a standby receive the other databases' commits.
+ * A primary that lacks only one database is left to H20, which first lets a standby receive the other databases' commits. After a
+ * restart, it leads again by way of a standby, which therefore runs until another member has the lock.
  */
 function mayKeepRunning(ctx: Context): boolean {
   const { postmaster, lostFiles } = ctx.obs.postgres;
-  if (postmaster === undefined || ctx.held === undefined || lostFiles?.isReplaced !== false) return false;
-  return lostFiles.isOneDatabase === true || !isFailoverPossible(ctx);
+  if (postmaster === undefined || lostFiles?.isReplaced !== false) return false;
+  if (lostFiles.isOneDatabase !== true) return ctx.held !== undefined && !isFailoverPossible(ctx);
+  return ctx.held !== undefined || (ctx.leader?.name ?? ctx.me) === ctx.me;
 }
 
 /** The memory that makes a leader resign. H30 then releases its lock. */

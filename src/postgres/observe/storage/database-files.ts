@@ -7,7 +7,8 @@ const EVERY_MS = 10_000;
 
 /** The databases in the default tablespace. An interrupted DROP DATABASE leaves a row with a limit of -2 and no files. */
 const DATABASES = `SELECT oid::text, datname,
-    extract(epoch FROM (pg_stat_file('base/' || oid || '/PG_VERSION', true)).change)::bigint::text AS changed
+    extract(epoch FROM (pg_stat_file('base/' || oid || '/PG_VERSION', true)).change)::bigint::text AS changed,
+    pg_stat_file('base/' || oid, true) IS NOT NULL AS has_directory
   FROM pg_database WHERE dattablespace = 1663 AND datconnlimit <> -2`;
 /** DROP DATABASE removes the files before it commits, and holds this lock until afterwards. */
 const LOCKED = `SELECT objid::text AS oid FROM pg_locks
@@ -15,7 +16,10 @@ const LOCKED = `SELECT objid::text AS oid FROM pg_locks
 
 export interface LostDatabase {
   readonly oid: string;
-  /** The ctime that its PG_VERSION had. A rename of the directory keeps that time, and a copy does not. */
+  /**
+   * The ctime that its PG_VERSION had. A rename of the directory keeps that time, and a copy does not. It is forgotten once another
+   * directory has stood there: crash recovery creates one, and replays commits into it that the original then lacks.
+   */
   readonly changed?: string | undefined;
 }
 
@@ -27,6 +31,8 @@ export class DatabaseFiles {
   /** What was missing at the first check as a primary may be missing on every member, and must not end each of them in turn. */
   #inherited: ReadonlySet<string> | undefined;
   #changed = new Map<string, string | undefined>();
+  /** The databases that had a directory at the last query, with or without their files. */
+  #directories: ReadonlySet<string> = new Set();
   #dueMs = 0;
 
   /** The data was replaced. */
@@ -48,7 +54,8 @@ export class DatabaseFiles {
     if (suspects.size === 0) return { lost: undefined };
     const locked = new Set((await sql.query(LOCKED, deadline)).map(({ oid }) => oid));
     const missing = await this.#missing(sql, before, deadline);
-    if (before?.database !== undefined && missing.has(before.database.oid)) return { lost: before };
+    if (before?.database !== undefined && missing.has(before.database.oid))
+      return { lost: this.#withStandIn(before, before.database) };
     const [oid, name] = [...missing].find(([each]) => suspects.has(each) && !locked.has(each)) ?? [];
     if (oid === undefined) return { lost: undefined };
     const detail = `the directory of database "${name}" is gone`;
@@ -57,10 +64,16 @@ export class DatabaseFiles {
     };
   }
 
+  #withStandIn(before: DatabaseLoss, { oid, changed }: LostDatabase): DatabaseLoss {
+    return changed !== undefined && this.#directories.has(oid) ? { ...before, database: { oid } } : before;
+  }
+
   /** The names by OID. */
   async #missing(sql: Sql, before: DatabaseLoss | undefined, deadline: Deadline): Promise<ReadonlyMap<string, string>> {
     const text = before === undefined ? `${DATABASES} AND NOT pg_is_in_recovery()` : DATABASES;
-    const rows = (await sql.query(text, deadline)).map(({ oid, datname, changed }) => ({
+    const found = await sql.query(text, deadline);
+    this.#directories = new Set(found.filter((row) => row['has_directory'] === true).map(({ oid }) => String(oid)));
+    const rows = found.map(({ oid, datname, changed }) => ({
       oid: String(oid),
       name: String(datname),
       changed: typeof changed === 'string' ? changed : undefined,
@@ -70,8 +83,8 @@ export class DatabaseFiles {
       ({ oid, changed }) => changed === undefined || (oid === lost?.oid && changed !== lost.changed),
     );
     this.#changed = new Map(rows.map(({ oid, changed }) => [oid, changed ?? this.#changed.get(oid)]));
-    // A standby returns no rows. After a restart, the database that this member has lost itself is not inherited.
-    const inherited = missing.filter(({ oid }) => before === undefined || (lost !== undefined && oid !== lost.oid));
+    // A standby returns no rows. A member that has lost one database itself may have lost the other missing ones too.
+    const inherited = before === undefined ? missing : [];
     this.#inherited = rows.length === 0 ? undefined : (this.#inherited ?? new Set(inherited.map(({ oid }) => oid)));
     return new Map(
       missing.filter(({ oid }) => this.#inherited?.has(oid) === false).map(({ oid, name }) => [oid, name]),

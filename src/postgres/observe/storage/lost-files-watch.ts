@@ -69,7 +69,6 @@ export class LostFilesWatch {
   readonly #databases = new DatabaseFiles();
   #isLoaded = false;
   #isStopping = false;
-  #isStandby = false;
   #warned: string | undefined;
   #saved: Promise<void> = Promise.resolve();
 
@@ -83,9 +82,8 @@ export class LostFilesWatch {
     const { detail, isReplaced, isOneDatabase } = this.#record;
     const lost = { detail, isReplaced, ...(isOneDatabase && { isOneDatabase }) };
     if (this.#running === undefined) return this.#return?.mayEnd === true ? { ...lost, mayEnd: true } : lost;
-    // A server that has its files again is not killed while they are checked. A member that lacks one database can lead again
-    // only by way of a standby, which the finding would kill too.
-    return this.#return?.isChecking === true || (isOneDatabase === true && this.#isStandby) ? undefined : lost;
+    // A server that has its files again is not killed while they are checked.
+    return this.#return?.isChecking === true ? undefined : lost;
   }
 
   /** Reads the record of an earlier agent. Call it before the first look. */
@@ -111,7 +109,6 @@ export class LostFilesWatch {
   /** Takes each observation. A server is watched from its first answer on. */
   consider({ data, postmaster, sql }: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>): void {
     const [status, isStopping, complete] = [known(sql), this.#isStopping, this.#look];
-    this.#isStandby = status === undefined ? data.kind === 'cluster' && data.standbySignal : status.kind === 'standby';
     if (postmaster === undefined || status === undefined || complete?.facts.controlFile === undefined) return;
     // A slow disk can leave the last look older than this server, and even than its data.
     if (this.#watched === undefined && pidFrom(complete.facts.pidFile) !== postmaster.pid) return;
