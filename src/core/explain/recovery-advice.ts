@@ -22,7 +22,9 @@ export function recoveryAdvice(
 ): RecoveryAdvice | undefined {
   if (view === undefined) return undefined;
   const chosen = all.find(({ name }) => name === (winner ?? fallback?.name));
-  if (chosen === undefined) return tagged === undefined ? undefined : { kind: 'untag', member: tagged };
+  // A leader that has not answered may be serving.
+  if (chosen === undefined)
+    return tagged && view.leader === undefined ? { kind: 'untag', member: tagged.name } : undefined;
   const { name: member, server } = chosen;
   const isStopped = server === 'down' && !awaitsManualFailover(view.members.find(({ name }) => name === member)?.data);
   if (isStopped || server === 'starting') return { kind: 'start', member };

@@ -39,8 +39,8 @@ export interface RecoveryPlan {
   readonly missing: string | undefined;
   /** The member that could lead with possible data loss, and what would be lost. */
   readonly fallback: { readonly name: string; readonly price: string } | undefined;
-  /** The best member that only its tags exclude, if no other has intact data. */
-  readonly tagged?: string | undefined;
+  /** The best member that only its tags exclude, if no other has intact data, and what its promotion might lose. */
+  readonly tagged?: { readonly name: string; readonly price: string | undefined } | undefined;
 }
 
 type Candidate = RecoveryFacts & { readonly position: WalPosition };
@@ -54,7 +54,7 @@ export function planRecovery(all: readonly RecoveryFacts[], view: ClusterView | 
   const lost = members.filter(({ name }) => hasLostFiles(view?.members.find((each) => each.name === name)?.data));
   const intact = members.filter((each) => !lost.includes(each));
   const fit = intact.filter(mayLead);
-  const plan = fit.length === 0 ? withoutCandidate(intact, lost) : withCandidates(fit, view);
+  const plan = fit.length === 0 ? withoutCandidate(intact, lost, view) : withCandidates(fit, view);
   return { ...plan, why: [plan.why, ...lost.map(({ name }) => `${name} has lost files`)].join('; ') };
 }
 
@@ -63,15 +63,22 @@ function mayLead({ neverLeader }: Candidate): boolean {
 }
 
 /** A member that has lost files may not even start, so one that only a tag excludes comes first. */
-function withoutCandidate([tagged]: readonly Candidate[], lost: readonly Candidate[]): RecoveryPlan {
+function withoutCandidate(
+  intact: readonly Candidate[],
+  lost: readonly Candidate[],
+  view: ClusterView | undefined,
+): RecoveryPlan {
+  const untagged = intact.length === 0 ? undefined : withCandidates(intact, view);
+  const tagged = untagged?.winner === undefined ? untagged?.fallback : { name: untagged.winner, price: undefined };
   const last = tagged === undefined ? lost.find((each) => mayLead(each)) : undefined;
   const price = 'the data in its lost files is missing; if PostgreSQL cannot start on the rest, restore a backup';
   return {
     winner: undefined,
     why: `no reachable member has ${lost.length === 0 ? '' : 'intact '}data and is eligible to become the leader`,
-    missing: tagged === undefined ? 'any member with data' : 'a member that may become the leader',
+    missing:
+      untagged === undefined ? 'any member with data' : (untagged.missing ?? 'a member that may become the leader'),
     fallback: last && { name: last.name, price },
-    tagged: tagged?.name,
+    tagged,
   };
 }
 

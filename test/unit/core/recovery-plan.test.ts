@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { recoveryAdvice } from '../../../src/core/explain/recovery-advice.ts';
 import { planRecovery, type RecoveryFacts } from '../../../src/core/explain/recovery-plan.ts';
-import { at, configKey, member, SYSTEM_ID, syncOf, view } from '../../support/core-builders.ts';
+import { at, configKey, leaderKey, member, SYSTEM_ID, syncOf, view } from '../../support/core-builders.ts';
 
 function facts(name: string, lsn: number, more: Partial<RecoveryFacts> = {}): RecoveryFacts {
   return {
@@ -150,6 +150,14 @@ describe('the advice', () => {
 
   test('names the tag that keeps the only intact member from leading', () => {
     for (const all of [[tagged], [stopped, tagged]]) expect(advised(all)).toEqual({ kind: 'untag', member: 'b' });
+  });
+
+  test('states what that member may lack, and leaves the tag alone while there is a leader', () => {
+    const cluster = view({ last: last(false), term: { value: { name: 'a', timeline: 1 }, revision: 10 } });
+    const behind = [{ ...tagged, position: { timeline: 1, lsn: at(900) } }];
+    const plan = planRecovery(behind, cluster);
+    expect(plan).toMatchObject({ missing: 'a', tagged: { name: 'b', price: expect.stringContaining('100 bytes') } });
+    expect(recoveryAdvice(plan, behind, { ...cluster, leader: leaderKey('a') })).toBeUndefined();
   });
 
   test('never calls a member that has lost files safe, but offers it as the last resort', () => {

@@ -104,7 +104,8 @@ function adviceText({ cluster, facts }: Found, { kind, member }: RecoveryAdvice)
 
 function lines(found: Found): readonly string[] {
   const { plan, view, etcdError, failsafeLeader } = found;
-  const { winner, fallback } = plan;
+  const { winner } = plan;
+  const risky = plan.fallback ?? plan.tagged;
   const isPrimary = found.facts.some(({ name, server }) => name === winner && server === 'primary');
   return [
     table(found),
@@ -121,7 +122,7 @@ function lines(found: Found): readonly string[] {
       ? `No safe candidate: ${plan.why}.`
       : `${isPrimary ? 'Running primary' : 'Safe candidate'}: ${winner} (${plan.why}).`,
     ...(plan.missing === undefined ? [] : [`Missing: ${plan.missing}.`]),
-    ...(fallback === undefined ? [] : [`Candidate with possible data loss: ${fallback.name} (${fallback.price}).`]),
+    ...(risky?.price === undefined ? [] : [`Candidate with possible data loss: ${risky.name} (${risky.price}).`]),
     ...(isPrimary ? [] : decisionLines(found)),
     lastLine(found),
   ];
