@@ -5,6 +5,7 @@ import { known } from '../../src/core/model/seen.ts';
 import { SUCCESSOR_CHECK_CAPABILITY } from '../../src/core/model/successor-check.ts';
 import { withLostStandby, withOnlySharedFault } from '../fault/shared-faults.ts';
 import type { SharedFault } from '../options.ts';
+import { withMembers } from './altered-observation.ts';
 import type { Mutant } from './mutant.ts';
 
 function mutant(name: string, without: string, fault: SharedFault, alter: (seen: Observation) => Observation): Mutant {
@@ -26,6 +27,19 @@ function withoutChecks(observation: Observation): Observation {
     return kornak === undefined ? member : { ...member, data: { ...member.data, kornak: { ...kornak, can } } };
   });
   return { ...observation, cluster: { ...cluster, value: { ...cluster.value, members } } };
+}
+
+function withPassedChecks(observation: Observation): Observation {
+  const [passedCheck] = (known(observation.cluster)?.members ?? []).flatMap(
+    ({ data }) => data.kornak?.successorCheck?.id ?? [],
+  );
+  return withMembers(observation, ({ data, ...member }) => ({
+    ...member,
+    data:
+      data.kornak === undefined || passedCheck === undefined
+        ? data
+        : { ...data, kornak: { ...data.kornak, passedCheck } },
+  }));
 }
 
 function withoutVoters(observation: Observation): Observation {
@@ -106,7 +120,7 @@ export const SHARED_FAULT_MUTANTS: readonly Mutant[] = [
     'own-machine',
     (seen) => withServer(seen, { fault: undefined }),
   ),
-  mutant('failing-machine-unchecked', 'the check of its successor', 'all-machines', withoutChecks),
+  mutant('failing-machine-unchecked', 'the check of its successor', 'all-machines', withPassedChecks),
   mutant(
     'failing-machine-leaves-no-standby',
     "that successor's need for a standby in strict mode",

@@ -17,6 +17,7 @@ import type { Decision } from '../../../src/core/model/plan.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
 import type { CheckKind } from '../../../src/core/model/successor-check.ts';
 import { troubleFrom } from '../../../src/postgres/observe/health/server-trouble.ts';
+import { FORK_FAILED } from '../../../src/postgres/access/sql/fork-failure.ts';
 import { isRejection } from '../../../src/postgres/access/sql/session-fault.ts';
 import { lockHolder } from '../../../src/postgres/observe/health/lock-table.ts';
 import { SqlFailure } from '../../../src/postgres/access/base/sql-failure.ts';
@@ -126,7 +127,6 @@ const SHAREABLE = {
   'a full lock table': failing(serving, 'lockTable'),
   'a full lock table that fails the agent too': unread(failing(serving, 'lockTable')),
   'a damaged shared catalog': failing(serving, 'sharedCatalog'),
-  'a machine that cannot fork': failing(serving, 'machine', { sinceMs: NOW_MS - 30_000 }),
   'a refused login': unread(withServer(serving, { rejects: true })),
 };
 
@@ -174,9 +174,15 @@ describe('a primary whose machine fails every new session', () => {
     expect(published(decision)?.unfit).toBeUndefined();
   });
 
-  test('is not killed if the agent cannot query it', () => {
-    const decision = lead(unread(failingFor(60_000)), PASSED, { mem: { answeredMs: NOW_MS } });
-    expect(stepsDown(decision)).toBe(false);
+  test('stays until a standby has passed the check, which Patroni never does', () => {
+    const asking = lead(failingFor(60_000), {});
+    expect([stepsDown(asking), published(asking)?.successorCheck?.id]).toEqual([false, CHECK_ID]);
+    expect(stepsDown(lead(failingFor(60_000), { can: ['pledge'] }))).toBe(false);
+  });
+
+  test('counts as rejecting an agent that has no open connection, and so keeps its lease without a successor', () => {
+    expect(isRejection(new SqlFailure('could not fork', FORK_FAILED))).toBe(true);
+    expect(stepsDown(lead(unread(failingFor(60_000)), {}))).toBe(false);
   });
 
   test('stays for ten minutes after any member has reported such a handover, and passes the report on', () => {

@@ -1,5 +1,5 @@
 // A primary whose machine fails every new session, as when it cannot fork, hands over in a clean switchover (rule H40). Its open
-// sessions still work, so it is never killed or published as unfit. A storm of connections has the same effect and would follow
+// sessions still work, so it is neither killed nor published as unfit. A storm of connections has the same effect and would follow
 // the clients to each successor, so the members tell each other about such a handover, and none repeats it for a while.
 import type { KornakCapabilities, Member } from '../../model/cluster.ts';
 import type { Memory } from '../../model/memory.ts';

@@ -156,10 +156,14 @@ export function betterOff(ctx: Context, unfit: Unfit): readonly Member[] {
 }
 
 /** A member's key says nothing about WAL that it has yet to replay, so a leader needs an answer to its check. Older agents give none. */
-function isFreeOf({ held, mem, obs }: Context, { check }: Unfit, { data: { kornak } }: Member): boolean {
+function isFreeOf(
+  { held, mem, obs }: Context,
+  { check, isMachineFault }: Unfit,
+  { data: { kornak } }: Member,
+): boolean {
   if (check === undefined || held === undefined) return true;
   if (check === 'sessions' && obs.postgres.health.server.fault?.isInherited === true) return false;
-  if (kornak?.can.includes(SUCCESSOR_CHECK_CAPABILITY) !== true) return true;
+  if (kornak?.can.includes(SUCCESSOR_CHECK_CAPABILITY) !== true) return isMachineFault !== true;
   return mem.askedCheck !== undefined && kornak.passedCheck === mem.askedCheck.id;
 }
 

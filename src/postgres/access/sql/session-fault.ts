@@ -12,7 +12,8 @@ const DATABASE_FILE = /(?<![\w/])(?:base|pg_tblspc)\/\d+/;
 
 /** The server itself has rejected the session or its statement. Too many connections, and class 57 (a start, a shutdown or a timeout), do not count. */
 export function isRejection(error: unknown): boolean {
-  return error instanceof SqlFailure && /^(?!57|53300)[0-9FHPX][0-9A-Z]{4}$/.test(error.code ?? '');
+  if (!(error instanceof SqlFailure)) return false;
+  return error.code === FORK_FAILED || /^(?!57|53300)[0-9FHPX][0-9A-Z]{4}$/.test(error.code ?? '');
 }
 
 /**

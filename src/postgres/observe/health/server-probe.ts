@@ -183,6 +183,8 @@ export class ServerProbe {
     // Startup, shutdown and refused logins are reported elsewhere. A new postmaster may not be listening yet.
     const isReportedElsewhere = isNew || isLoginRefusal(error) || cannotConnectNow(error);
     const isAnswer = isTooManyConnections(error) && sentMs - (this.#saturatedSinceMs ??= sentMs) <= SATURATED_MS;
+    // A postmaster that cannot fork closes the connection at once, so its error is not always received.
+    if (this.#health.fault?.kind === 'machine' && isClosedUnread(error)) return;
     this.#health = {
       ...this.#health,
       answeredMs: isAnswer ? sentMs : answeredMs,
@@ -196,8 +198,6 @@ export class ServerProbe {
 
   #faultAfter(error: unknown, cause: Cause, sentMs: number): SessionFault | undefined {
     const [kind, before] = [sessionFaultOf(error), this.#health.fault];
-    // A postmaster that cannot fork closes the connection at once, so its error is not always received.
-    if (before?.kind === 'machine' && isClosedUnread(error)) return before;
     // The two groups have different time limits, so the time of one does not count for the other.
     const earlier = (before?.kind === 'machine') === (kind === 'machine') ? before : undefined;
     return kind && { ...cause, sinceMs: sentMs, ...earlier, kind, lastMs: sentMs };
