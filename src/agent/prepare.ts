@@ -4,7 +4,7 @@ import { findBinDir } from '../config/checks/find-bin-dir.ts';
 import { type Finding, finding } from '../config/finding.ts';
 import type { LocalConfig } from '../config/local-config.ts';
 import { assertNoPendingRestore, assertRecoverable } from '../postgres/access/conf/pending-restore.ts';
-import { unfinishedWork } from '../postgres/access/data/unfinished-mark.ts';
+import { mayLackVersion } from '../postgres/access/data/unfinished-mark.ts';
 import { JobFailure } from '../postgres/access/base/job-failure.ts';
 import { postmasterAtWork } from '../postgres/access/processes/find-postmaster.ts';
 import { bootstrapErrors } from '../config/sections/bootstrap.ts';
@@ -66,8 +66,8 @@ export async function prepare({ config, place }: LoadedConfig, cluster: ClusterA
 }
 
 /** A marker that this user cannot read proves nothing. */
-export async function hasUnfinishedWork(config: LocalConfig): Promise<boolean> {
-  return (await unfinishedWork({ stateDir: stateDirOf(config) }).catch(() => undefined)) !== undefined;
+export function hasUnfinishedWork(config: LocalConfig): Promise<boolean> {
+  return mayLackVersion({ dataDir: config.postgresql.dataDir, stateDir: stateDirOf(config) }).catch(() => false);
 }
 
 /** Before anything else is written to etcd or to the data directory. */

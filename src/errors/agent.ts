@@ -42,7 +42,7 @@ export const AGENT_ERRORS = {
     code: 'KN1009',
     message:
       'the configuration has synchronous_mode instead of synchronous_standby_names = {setting}, because each standby will connect under its member name',
-    hint: 'commits then wait for no standby while none has an agent and streams; to make them wait, set synchronous_mode_strict after the takeover',
+    hint: 'commits no longer wait for other receivers in that list, such as pg_receivewal; they wait for no standby while none has an agent and streams; to make them wait, set synchronous_mode_strict after the takeover',
   }),
   serverNotLocal: defineError({
     code: 'KN1008',

@@ -8,6 +8,9 @@ import { isSameName, parseSyncNames } from '../../core/sync/sync-names.ts';
  */
 export function synchronousSettings(text: string, otherReceivers: readonly string[]): SettingMap | undefined {
   const { names, count, method } = parseSyncNames(text);
-  if (names.every((name) => otherReceivers.some((other) => isSameName(other, name)))) return undefined;
-  return { synchronous_mode: method === 'any' ? 'quorum' : true, ...(count > 1 && { synchronous_node_count: count }) };
+  const standbys = names.filter((name) => !otherReceivers.some((other) => isSameName(other, name)));
+  if (standbys.length === 0) return undefined;
+  // Only members can be synchronous from now on.
+  const nodes = Math.min(count, standbys.length);
+  return { synchronous_mode: method === 'any' ? 'quorum' : true, ...(nodes > 1 && { synchronous_node_count: nodes }) };
 }

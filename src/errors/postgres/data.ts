@@ -165,7 +165,7 @@ export const DATA_ERRORS = {
     code: 'KN5251',
     message:
       '{dir} holds files that may not come from the interrupted clone: {names}; they are too large to keep in {stateDir}, and were not deleted',
-    hint: 'move or delete them; the clone then starts again',
+    hint: 'move or delete them, and the clone starts again; "kornakctl reinit --remove-data" deletes them',
   }),
   markerOutdated: defineError({
     code: 'KN5224',

@@ -6,6 +6,7 @@ test.each([
   ['FIRST 2 (s1, s2, s3)', { synchronous_mode: true, synchronous_node_count: 2 }],
   ['ANY 1 (s1, "s 2")', { synchronous_mode: 'quorum' }],
   ['s1, barman', { synchronous_mode: true }],
+  ['FIRST 2 (s1, barman)', { synchronous_mode: true }],
   ['', undefined],
   ['*', undefined],
   ['Barman', undefined],

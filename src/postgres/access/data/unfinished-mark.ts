@@ -123,6 +123,12 @@ export async function unfinishedWork(options: Pick<PostgresOptions, 'stateDir'>)
   return text === undefined ? undefined : unfinishedFrom(text);
 }
 
+/** Whether the marked work explains a missing or empty PG_VERSION. pg_rewind overwrites that file, but never removes it. */
+export async function mayLackVersion(options: Pick<PostgresOptions, 'dataDir' | 'stateDir'>): Promise<boolean> {
+  const text = await readIfPresent(markOf(options));
+  return text !== undefined && (text.trim() !== 'rewind' || (await exists(join(options.dataDir, 'PG_VERSION'))));
+}
+
 /** Parses the marker. An unknown one counts as a rewind, whose data is handled most carefully. */
 export function unfinishedFrom(text: string): UnfinishedWork {
   return WORKS.find((work) => work === text.trim()) ?? 'rewind';

@@ -60,7 +60,7 @@ export async function setAside(context: JobContext, job: SetAside): Promise<JobF
   const { options } = context;
   assertStopped(context);
   await killDataWriters(context);
-  await keepUnknownFiles(context);
+  if (job.isConfirmed !== true) await keepUnknownFiles(context);
   if (job.work === 'diverged') await keepBacklog(context, 'replaced');
   if (job.work !== 'bootstrap' && (await isMarkOutdated(options))) await keepUnknownData(context);
   else if ((await interruptedMove(options)) !== undefined) await clearDataDirectory(context, job);

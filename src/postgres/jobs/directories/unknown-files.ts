@@ -19,7 +19,7 @@ import { notedDirectories } from './clone-tablespaces.ts';
 
 /** The entries that PostgreSQL, pgBackRest or an agent creates at the top of a data directory. */
 const IN_DATA_DIRECTORY = [
-  /^(PG_VERSION|base|global|log|current_logfiles|postmaster\.(pid|opts)|(standby|recovery)\.signal)$/,
+  /^(PG_VERSION|base|global|logs?|current_logfiles|postmaster\.(pid|opts)|(standby|recovery)\.signal)$/,
   /^pg_(commit_ts|dynshmem|log|logical|multixact|notify|replslot|serial|snapshots|stat|stat_tmp|subtrans|tblspc|twophase|wal|xact)$/,
   /^(postgresql(\.base|\.auto)?|pg_hba|pg_ident|pg_hosts)\.conf(\.backup)?$/,
   /^(backup_label|backup_manifest|tablespace_map)(\.old|\.tmp)?$/,
