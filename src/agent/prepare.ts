@@ -4,7 +4,7 @@ import { findBinDir } from '../config/checks/find-bin-dir.ts';
 import { type Finding, finding } from '../config/finding.ts';
 import type { LocalConfig } from '../config/local-config.ts';
 import { assertNoPendingRestore, assertRecoverable } from '../postgres/access/conf/pending-restore.ts';
-import { mayLackVersion } from '../postgres/access/data/unfinished-mark.ts';
+import { mayLackVersion, unfinishedWork } from '../postgres/access/data/unfinished-mark.ts';
 import { JobFailure } from '../postgres/access/base/job-failure.ts';
 import { postmasterAtWork } from '../postgres/access/processes/find-postmaster.ts';
 import { bootstrapErrors } from '../config/sections/bootstrap.ts';

@@ -15,6 +15,11 @@ function asPostgres(...command: readonly string[]): Promise<string> {
   return runChecked([...prefix, ...command]);
 }
 
+async function stop(member: TestMember): Promise<void> {
+  member.signal('SIGTERM');
+  await member.exited();
+}
+
 async function oldCopies({ dataDir }: TestMember): Promise<number> {
   return (await readdir(dirname(dataDir))).filter((name) => name.includes('.diverged-')).length;
 }
@@ -50,12 +55,12 @@ test('one deleted database keeps the others neither down nor, once it is dropped
   const cluster = await ownCluster(TAGGED_PAIR);
   const { leader, replica } = await withoutDatabase(cluster);
   const writer = await startWriter(cluster);
-  await leader.shutDown();
+  await stop(leader);
   leader.start();
   await cluster.healthy(90_000);
   await writer.acknowledges();
 
-  await replica.shutDown();
+  await stop(replica);
   await rm(replica.dataDir, { recursive: true });
   replica.start();
   await until('the clone waits', async () => (await replica.log()).includes('before cloning'), 60_000);
@@ -92,7 +97,7 @@ test('a former primary without checksums is cloned after a failover, but not aft
   const { leader, replica } = await startPair(cluster);
   await leader.sql('create table orders as select generate_series(1, 50000) as id');
   await leader.sql('vacuum freeze');
-  await leader.shutDown();
+  await stop(leader);
   await cluster.primary(60_000, leader);
   await asPostgres(join(binDirCandidates()[0] ?? '', 'pg_checksums'), '--disable', '--no-sync', leader.dataDir);
   leader.start();

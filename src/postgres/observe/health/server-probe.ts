@@ -162,7 +162,9 @@ export class ServerProbe {
       this.#sentMs = undefined;
       await this.#judgeCommits(row);
     } catch (error) {
-      this.#noteFailure(error, await this.#describe(error, postmaster), sentMs, isNew);
+      // A postmaster that cannot fork closes the connection at once, so its error is not always received.
+      const isInconclusive = this.#health.fault?.kind === 'machine' && isClosedUnread(error);
+      if (!isInconclusive) this.#noteFailure(error, await this.#describe(error, postmaster), sentMs, isNew);
     }
     this.#sentMs = undefined;
   }
@@ -183,8 +185,6 @@ export class ServerProbe {
     // Startup, shutdown and refused logins are reported elsewhere. A new postmaster may not be listening yet.
     const isReportedElsewhere = isNew || isLoginRefusal(error) || cannotConnectNow(error);
     const isAnswer = isTooManyConnections(error) && sentMs - (this.#saturatedSinceMs ??= sentMs) <= SATURATED_MS;
-    // A postmaster that cannot fork closes the connection at once, so its error is not always received.
-    if (this.#health.fault?.kind === 'machine' && isClosedUnread(error)) return;
     this.#health = {
       ...this.#health,
       answeredMs: isAnswer ? sentMs : answeredMs,
