@@ -21,8 +21,21 @@ test('the largest group is an application, or else its user', () => {
 test('the clients are listed only near the limit, and at once when it is reached', async () => {
   const [groups, asked] = [new ClientGroups(), [] as number[]];
   for (const [step, percent] of [10, 65, 70, 90, 95, 100, 100, 20].entries())
-    await groups.largest({ query: () => (asked.push(percent), Promise.resolve(LEAK)) }, percent, step * 5_000);
+    await groups.largest(
+      { query: () => (asked.push(percent), Promise.resolve(LEAK)) },
+      { clientLimit: 20, clientsUsedPercent: percent },
+      step * 5_000,
+    );
   expect(asked).toEqual([70, 100]);
+});
+
+test.each([
+  [20, 'mail-worker'],
+  [6_000, undefined],
+])('a group is named only if most of the %i connections have logged in', async (clientLimit, application) => {
+  const admin = { query: () => Promise.resolve(LEAK) };
+  const group = await new ClientGroups().largest(admin, { clientLimit, clientsUsedPercent: 100 }, 0);
+  expect(group?.application).toBe(application);
 });
 
 function verdictWith(percent: number, ...states: readonly EndpointStatus['state'][]) {

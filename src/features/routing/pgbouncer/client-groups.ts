@@ -1,5 +1,6 @@
 // Finds who holds most of a PgBouncer's client connections. PostgreSQL does not see the idle ones.
 import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { ClientUsage } from '../driver.ts';
 import type { ClientGroup } from '../status.ts';
 import type { AdminConsole } from './console.ts';
 
@@ -13,13 +14,18 @@ export class ClientGroups {
 
   async largest(
     admin: Pick<AdminConsole, 'query'>,
-    usedPercent: number,
+    usage: ClientUsage,
     nowMs: number,
   ): Promise<ClientGroup | undefined> {
-    const isFull = usedPercent >= 100;
-    if (usedPercent < FROM_PERCENT) this.#last = undefined;
-    else if (this.#last?.isFull !== isFull || nowMs - this.#last.atMs >= AGAIN_MS)
-      this.#last = { atMs: nowMs, isFull, group: largestGroup(await admin.query('SHOW CLIENTS')) };
+    const { clientsUsedPercent: percent = 0, clientLimit: limit = 0 } = usage;
+    const isFull = percent >= 100;
+    if (percent < FROM_PERCENT) this.#last = undefined;
+    else if (this.#last?.isFull !== isFull || nowMs - this.#last.atMs >= AGAIN_MS) {
+      const rows = await admin.query('SHOW CLIENTS');
+      // Connections that have sent no login are not listed. If they are the majority, no group is to blame.
+      const areMostListed = 2 * rows.length >= (limit * percent) / 100;
+      this.#last = { atMs: nowMs, isFull, group: areMostListed ? largestGroup(rows) : undefined };
+    }
     return this.#last?.group;
   }
 }

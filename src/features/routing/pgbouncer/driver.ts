@@ -281,7 +281,7 @@ async function readQueue(
   const usage = clientUsage(Number(clients), Number(clientsMax));
   return {
     ...usage,
-    largestClientGroup: await groups.largest(admin, usage.clientsUsedPercent ?? 0, nowMs),
+    largestClientGroup: await groups.largest(admin, usage, nowMs),
     waitTimeoutSeconds: timeout === undefined ? undefined : Math.ceil(timeout),
     waiting: pools.reduce((sum, pool) => sum + Number(pool['cl_waiting']), 0),
     stalledSeconds: await stalls.read(admin, pools, nowMs),
