@@ -58,7 +58,7 @@ export async function measureHistory({ seconds, journal, say }: CostOrder, basel
     note('disk', { statements: 10 * STATEMENTS, MB: bytes / 1e6 });
     await compare('idle', all);
     for (const hours of PERIOD_HOURS) note('read', { hours, ...(await readTimes(on, hours)) });
-    await underLoad([on, off], () => compare('busy', [on, off]));
+    await underLoad(all, () => compare('busy', all));
     const { sessions } = await reportOf(on, '20s');
     if ((sessions ?? 0) < 0.9 * SESSIONS) throw new Error(`the history has ${sessions} of ${SESSIONS} sessions`);
   } finally {

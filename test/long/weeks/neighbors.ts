@@ -7,6 +7,8 @@ export interface Neighbor {
   readonly name: string;
   /** The user of a job or of workers. The end of their work is a pattern of its own. */
   readonly user?: string;
+  /** Its statements in a busy slice, if they can be many. */
+  readonly calls?: number;
   /** Its refused logins, and their number in a slice. */
   readonly refusals?: readonly [cause: Refused['cause'], count: number];
   /** It is called for each slice, in order. */
@@ -45,6 +47,7 @@ function cronJob(dice: Dice, index: number, endsAbruptly: boolean): Neighbor {
   }[kind];
   return {
     user: statement.user,
+    calls: kind === 'loop' ? calls : 0,
     name: `a ${kind} of ${statement.user} every ${period / MINUTE} minutes`,
     act: (now, server) => (isRunning(now) ? work(server) : undefined),
   };
@@ -77,6 +80,7 @@ function queueWorkers(dice: Dice): Neighbor {
   const statements = ['fetch task', 'finish task'].map((text) => ({ user: workers.user, text }));
   return {
     user: workers.user,
+    calls: 2 * tasks,
     name: `${workers.count} workers of ${workers.user} that ${workers.style} for ${workers.pauseS} s`,
     act(now, server) {
       if (now % period >= busy) return awaitTasks(workers, now, server);

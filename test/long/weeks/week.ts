@@ -127,9 +127,10 @@ export async function runWeeks(seed: number, judge: Judge): Promise<Result> {
 }
 
 /** The limits that the manual states. */
-function canBeNoticed({ pagesToNotice = 0, error, refusal, successes = 5 }: Planted, run: Run): boolean {
+function canBeNoticed({ pagesToNotice = 0, error, refusal, stall, successes = 5 }: Planted, run: Run): boolean {
   const { now, shop, server, neighbors } = run;
   if (error !== undefined) return server.callsOf(error[0]) >= successes;
+  if (stall === 'reports' && sum(neighbors.map(({ calls = 0 }) => calls)) > 0.3 * shop.pagesAt(now)) return false;
   const isNamed = (cause?: string): boolean => cause === 'password' || (shop.isDirect && cause === 'unknown user');
   const causes = neighbors.flatMap(({ refusals }) => refusals?.[0] ?? []);
   const isUsual = causes.some((cause) => cause === refusal || (isNamed(cause) && isNamed(refusal)));
@@ -163,8 +164,11 @@ async function stayHealthy(run: Run, slices: number): Promise<{ faults: string[]
 /** Returns what is wrong with the alerts. The three minutes count from the third request that has failed or waited. */
 async function plant(run: Run, outage: Planted): Promise<string | undefined> {
   const { shop } = run;
+  // Irregular work of the same user during the night takes a few hours to be forgotten.
+  const isSteady = shop.pagesAt(run.now - 3 * HOUR) > 0;
   const mustPage =
-    shop.pagesAt(run.now) >= (outage.pagesToPage ?? Infinity) && (outage.refusal === undefined || standsOut(run));
+    shop.pagesAt(run.now) >= (outage.pagesToPage ?? Infinity) &&
+    (outage.refusal === undefined || (standsOut(run) && isSteady));
   [shop.outage, shop.harmed] = [outage, 0];
   await untilThirdRequest(run, outage);
   const heard: Alert[] = [];

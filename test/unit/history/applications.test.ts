@@ -4,12 +4,10 @@ import type { Series } from '../../../src/features/history/model.ts';
 import { ActingLogins } from '../../../src/features/history/record/acting-logins.ts';
 import { applicationWork } from '../../../src/features/history/record/application-work.ts';
 import { total } from '../../../src/features/history/series.ts';
-import {
-  lockouts,
-  NO_APPLICATIONS,
-  silentApplications,
-  withObservation,
-} from '../../../src/features/history/trouble/applications.ts';
+import { NO_APPLICATIONS } from '../../../src/features/history/trouble/application.ts';
+import { withObservation } from '../../../src/features/history/trouble/applications.ts';
+import { lockouts } from '../../../src/features/history/trouble/lockouts.ts';
+import { silentApplications } from '../../../src/features/history/trouble/pauses.ts';
 import { AUTH_USER } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
 
 const [SHOP, JOB] = ['shop\tshop', 'job\tshop'];

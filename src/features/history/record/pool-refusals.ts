@@ -11,7 +11,7 @@ import { AdminConsole } from '../../routing/pgbouncer/console.ts';
 import type { Series } from '../model.ts';
 import { refusalKey, refusalReason, type RefusedLogin } from '../refusals.ts';
 import { added, top } from '../series.ts';
-import { refusalsOf } from '../trouble/applications.ts';
+import { refusalsOf } from '../trouble/lockouts.ts';
 import { knownApplications } from '../trouble/watch.ts';
 
 /** Setup's log file is in memory, so that a slow disk cannot stall PgBouncer. The journal has the same lines. */

@@ -8,8 +8,9 @@ import type { StatementResults } from '../record/failing-statements.ts';
 import { describeRefusal, parseRefusal } from '../refusals.ts';
 import { grouped, top } from '../series.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, SLICE_MS } from '../tiers.ts';
-import { type Applications, isOverdue, type Observation, refusalsByApplication } from './applications.ts';
+import type { Applications, Observation } from './application.ts';
 import { errorPhrase } from './cause.ts';
+import { isOverdue, refusalsByApplication } from './lockouts.ts';
 
 /** One error of one statement or application. */
 const FAILURE = z.object({
@@ -104,7 +105,7 @@ function idOf({ key, kind, message }: Pick<Failure, 'key' | 'kind' | 'message'>)
 }
 
 function refusedLogins(applications: Applications, seen: Observation): readonly Attempts[] {
-  return [...refusalsByApplication(applications, seen)].flatMap(([key, refusals]) =>
+  return refusalsByApplication(applications, seen).flatMap(([key, refusals]) =>
     Object.entries(refusals).map(([text, count]) => {
       const [, database = ''] = detailParts(key);
       return { key, kind: LOGIN, message: parseRefusal(text).reason, text, database, count, isMixed: key in seen.work };
@@ -152,7 +153,7 @@ function isLasting({ last_ms: lastMs }: Failure, { since_ms: sinceMs, count }: R
 function isLoginBroken(failure: Failure, run: Run, applications: Applications, seen: Observation): boolean {
   if (failure.successes < FAULT.successes || seen.at - run.since_ms >= ABANDONED.maxMs) return false;
   const isUsual = failure.longest_run >= RUN.count || failure.runs >= FAULT.runs;
-  return !isUsual || run.is_reported || (failure.last_ms === seen.at && isOverdue(failure.key, applications, seen));
+  return !isUsual || run.is_reported || isOverdue(failure.key, failure.text, applications, seen);
 }
 
 function isStatementBroken(failure: Failure, { since_ms: sinceMs, count }: Run): boolean {

@@ -39,8 +39,17 @@ const KEPT = { regular: 30, newcomers: 15 };
 
 /** Empty if the reading cannot be compared with them. */
 export function regularStatements({ statements }: Usual, { hasCalls }: Reading): readonly Statement[] {
-  if (!hasCalls) return [];
-  return statements.filter((it) => it.presence >= REGULAR.presence && it.sessions < REGULAR.callS * it.calls);
+  return hasCalls ? statements.filter((it) => it.presence >= REGULAR.presence && isQuick(it)) : [];
+}
+
+/** The quick statements that have been frequent only lately, such as those of an office on a Monday morning. */
+export function recentStatements({ statements }: Usual, { hasCalls }: Reading): readonly Statement[] {
+  const isRecent = (it: Statement): boolean => it.presence < REGULAR.presence && it.recent_calls >= REGULAR.callsPerS;
+  return hasCalls ? statements.filter((it) => isRecent(it) && isQuick(it)) : [];
+}
+
+function isQuick({ sessions, calls }: Statement): boolean {
+  return sessions < REGULAR.callS * calls;
 }
 
 export function learned(before: Usual, { figures, calls, sessions }: Reading): Usual {

@@ -12,19 +12,13 @@ import { describeRefusal } from '../refusals.ts';
 import { added, largestFirst, sum } from '../series.ts';
 import { MINUTE_MS, SLICE_MS } from '../tiers.ts';
 import type { Slice } from '../usage.ts';
-import {
-  APPLICATIONS,
-  type Applications,
-  hasLostWork,
-  isRegular,
-  lockouts,
-  NO_APPLICATIONS,
-  silentApplications,
-  withObservation,
-} from './applications.ts';
+import { APPLICATIONS, type Applications, NO_APPLICATIONS } from './application.ts';
+import { hasLostWork, withObservation } from './applications.ts';
 import type { Explanation, Signs } from './cause.ts';
 import { breakagesIn, FAILURES, type Failures, withAttempts } from './failures.ts';
 import { isDecided, judged, type Judgement } from './judge.ts';
+import { lockouts } from './lockouts.ts';
+import { isRegular, silentApplications } from './pauses.ts';
 import { readingOf } from './reading.ts';
 import { BUSY_PER_S, NOTHING_USUAL, USUAL } from './usual.ts';
 

@@ -1,0 +1,144 @@
+// Decides whether refused logins keep an application from its work. Both the refusals and the loss of work must be unusual for it,
+// so those of a scanner or of a forgotten job do not count. Durations count slices.
+import { detailKey, detailParts } from '../details.ts';
+import type { Series } from '../model.ts';
+import { parseRefusal } from '../refusals.ts';
+import { added, total } from '../series.ts';
+import { SLICE_MS } from '../tiers.ts';
+import {
+  type Application,
+  type Applications,
+  AVERAGE,
+  DAY,
+  dipOf,
+  HOUR,
+  isIdle,
+  MINUTE,
+  type Observation,
+  WORK_PER_S_MIN,
+} from './application.ts';
+import { hasSuccessor, isHabit } from './pauses.ts';
+import { movingAverage } from './usual.ts';
+
+const AGE_MIN = 3;
+/** Refusals are unusual when they have grown by this factor. */
+const FACTOR = 3;
+/** It has stopped, although few slices are usually `idle`. With the judge's minute, a `pause` is longer than a deploy's. */
+const STOPPED = { idle: 0.08, pause: 4 };
+/** It lacks `dip` of its work, and `dipFactor` times the usual. The refusals are frequent, and each stands for at most `statements`. */
+const SLOWED = { dip: 0.3, dipFactor: 5, refusalsPerS: 0.5, statements: 50 };
+/** Up to this dip, refusals have done no harm. */
+const HARMLESS_DIP = 0.1;
+/** The probability below which a pause is no chance. */
+const OVERDUE = 1e-6;
+const FORGOTTEN_PER_S = 1e-4;
+const SLICE_S = SLICE_MS / 1_000;
+const NONE: Series = {};
+
+/** The refusals that keep any application from its usual work. */
+export function lockouts(all: Applications, seen: Observation): Series {
+  return Object.fromEntries(all.list.flatMap((it) => Object.entries(lockoutOf(it, all, seen))));
+}
+
+/** Refusals that may be a scanner's or a forgotten job's count only after a longer pause. */
+export function lockoutOf(application: Application, all: Applications, seen: Observation): Series {
+  if (!hasRefusals(seen) || !isActive(application) || hasSuccessor(application, all, AGE_MIN)) return NONE;
+  const { key, usual_idle: usualIdle, peak_refusals: peak, pause } = application;
+  const hasStopped = isIdle(application, seen) && usualIdle <= STOPPED.idle;
+  const named = refusalsFor(key, seen.refusals, false);
+  const refused = total(named) / SLICE_S;
+  if (refused > FACTOR * peak && (hasStopped || explainsDip(application, seen, refused))) return named;
+  return hasStopped && (pause?.length ?? 0) >= STOPPED.pause ? suspectRefusals(application, all, seen) : NONE;
+}
+
+/** Its unusual refusals, if it has stopped at an unusual time. */
+export function suspectRefusals(application: Application, all: Applications, seen: Observation): Series {
+  const { key, usual_by_reason: usualByReason, pause, stops } = application;
+  if (!hasRefusals(seen) || key in seen.work || !isActive(application) || (pause && isHabit(pause, stops))) return NONE;
+  const refusals = ownRefusals(application, all, seen);
+  const counts = byReason(refusals);
+  const isUnusual = (reason: string): boolean => {
+    // Rare refusals also vary by chance, by about the square root of their number.
+    const usual = (usualByReason[reason] ?? 0) * SLICE_S;
+    return (counts[reason] ?? 0) > FACTOR * (usual + Math.sqrt(usual));
+  };
+  return Object.fromEntries(Object.entries(refusals).filter(([refusal]) => isUnusual(reasonOf(refusal))));
+}
+
+/** Whether this refusal is unusually frequent for the application, in a pause that is too long for chance. */
+export function isOverdue(key: string, refusal: string, all: Applications, seen: Observation): boolean {
+  const it = all.list.find((each) => each.key === key);
+  if (it?.pause === undefined) return false;
+  return it.usual_idle ** it.pause.length <= OVERDUE && refusal in suspectRefusals(it, all, seen);
+}
+
+/** The refusals that may be those of each application, whether or not it has worked lately. A retired user has none. */
+export function refusalsByApplication(all: Applications, seen: Observation): readonly (readonly [string, Series])[] {
+  const wanted = hasRefusals(seen) ? all.list.filter((it) => !hasSuccessor(it, all, AGE_MIN)) : [];
+  return wanted.map((it) => [it.key, ownRefusals(it, all, seen)]);
+}
+
+export function refusalsOf(applications: readonly Pick<Application, 'key'>[], refusals: Series): Series {
+  return Object.fromEntries(applications.flatMap(({ key }) => Object.entries(refusalsFor(key, refusals, true))));
+}
+
+/** Learns from a slice in which it was not locked out. */
+export function nextRefusals(application: Application, seen: Observation): Partial<Application> {
+  const { key, age, usual_by_reason: before, peak_refusals: peak } = application;
+  const counts = hasRefusals(seen) ? byReason(refusalsFor(key, seen.refusals, true)) : NONE;
+  const usual = movingAverage(Math.min(age + 1, AVERAGE.usual));
+  const rates = Object.keys({ ...before, ...counts })
+    .map((reason) => [reason, usual(before[reason] ?? 0, (counts[reason] ?? 0) / SLICE_S)] as const)
+    .filter(([, rate]) => rate >= FORGOTTEN_PER_S);
+  const isHarmless = hasRefusals(seen) && dipOf(application, seen) <= HARMLESS_DIP;
+  const named = isHarmless ? total(refusalsFor(key, seen.refusals, false)) / SLICE_S : 0;
+  const usualByReason = Object.fromEntries(rates);
+  return {
+    usual_refusals: total(usualByReason),
+    usual_by_reason: usualByReason,
+    peak_refusals: movingAverage(named > peak ? MINUTE : DAY)(peak, named),
+  };
+}
+
+function hasRefusals({ refusals }: Observation): boolean {
+  return Object.keys(refusals).length > 0;
+}
+
+/** Whether it has done enough recent work to be locked out. */
+function isActive({ age, usual_work: usualWork, pause }: Application): boolean {
+  return age >= AGE_MIN && usualWork >= WORK_PER_S_MIN && pause?.is_finished !== true;
+}
+
+function explainsDip(application: Application, seen: Observation, refusedPerS: number): boolean {
+  const dip = dipOf(application, seen);
+  const needed = Math.max(SLOWED.refusalsPerS, (dip * application.usual_work) / SLOWED.statements);
+  return dip >= Math.max(SLOWED.dip, SLOWED.dipFactor * application.usual_dip) && refusedPerS >= needed;
+}
+
+/** A migration or a short job stops by itself, so refusals without a user are not taken for its own. In a new cluster, all are new. */
+function ownRefusals(application: Application, { list }: Applications, { refusals }: Observation): Series {
+  const { key, pause } = application;
+  const standing = ({ age, worked }: Application): number => Math.min(age, worked);
+  const isNew = standing(application) < HOUR && list.some((other) => standing(other) > 2 * standing(application));
+  return refusalsFor(key, refusals, !isNew && pause?.is_finished !== true);
+}
+
+/** A log may lack the user or the database. PgBouncer refuses some logins before it has noted either. */
+function refusalsFor(key: string, refusals: Series, withNameless: boolean): Series {
+  const [user, database] = detailParts(key);
+  const isOwn = (refusal: string): boolean => {
+    const it = parseRefusal(refusal);
+    if (it.user !== '') return it.user === user && [database, ''].includes(it.database);
+    return withNameless && (it.database === '' ? it.pooler !== '' : it.database === database);
+  };
+  return Object.fromEntries(Object.entries(refusals).filter(([refusal]) => isOwn(refusal)));
+}
+
+function reasonOf(refusal: string): string {
+  const { user, reason } = parseRefusal(refusal);
+  return detailKey(user, reason);
+}
+
+function byReason(refusals: Series): Series {
+  return added(Object.entries(refusals).map(([refusal, count]) => ({ [reasonOf(refusal)]: count })));
+}
