@@ -33,7 +33,10 @@ function define(scope: Scope, { parameters, result }: Signature, body: Expressio
   const { chance, script } = scope;
   const bareName = `fn${script.routines.length}_`;
   const name = scope.qualifiedName(bareName);
-  const form = chance.oneOf('sql', 'sql', 'sql', 'plpgsql', 'standard');
+  const drawn = chance.oneOf('sql', 'sql', 'sql', 'plpgsql', 'standard');
+  // In a standard body, pg_dump cannot write which `=` these mean, so every restore silently gets that of text.
+  const form =
+    drawn === 'standard' && body.resolution === 'searching' && /^(case|nullif)/.test(body.sql) ? 'sql' : drawn;
   const hasOwnPath = chance.happens(0.12);
   // The server resolves the names of a standard body when it creates the function. PL/pgSQL has variables of unknown types.
   const inherited = form === 'standard' ? (callee?.resolution ?? 'plain') : body.resolution;

@@ -122,7 +122,9 @@ function addLargeObject(scope: Scope): void {
 /** A staging copy and an import leave out the event trigger and the publication. */
 function superuserObjects(scope: Scope): readonly string[] {
   const routine = scope.qualifiedName('watch');
-  const publication = [`create publication feed for table only ${scope.script.tables[0]}`];
+  const { tables, statements } = scope.script;
+  const logged = tables.find((name) => !statements.some((text) => text.startsWith(`create unlogged table ${name}`)));
+  const publication = [`create publication feed ${logged === undefined ? '' : `for table only ${logged}`}`];
   const trigger = [
     `create function ${routine}() returns event_trigger language plpgsql as 'begin end'`,
     `create event trigger watch on ddl_command_end execute function ${routine}()`,
