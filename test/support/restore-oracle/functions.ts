@@ -29,14 +29,17 @@ export function addFunction(scope: Scope, type: ColumnType, result: Result): Rou
   return routine;
 }
 
+function formFor({ chance }: Scope, { sql, resolution }: Expression): 'sql' | 'plpgsql' | 'standard' {
+  const form = chance.oneOf('sql', 'sql', 'sql', 'plpgsql', 'standard');
+  // In a standard body, pg_dump cannot write which `=` these mean, so every restore silently gets that of text.
+  return form === 'standard' && resolution === 'searching' && /^(case|nullif)/.test(sql) ? 'sql' : form;
+}
+
 function define(scope: Scope, { parameters, result }: Signature, body: Expression, callee?: Routine): Routine {
   const { chance, script } = scope;
   const bareName = `fn${script.routines.length}_`;
   const name = scope.qualifiedName(bareName);
-  const drawn = chance.oneOf('sql', 'sql', 'sql', 'plpgsql', 'standard');
-  // In a standard body, pg_dump cannot write which `=` these mean, so every restore silently gets that of text.
-  const form =
-    drawn === 'standard' && body.resolution === 'searching' && /^(case|nullif)/.test(body.sql) ? 'sql' : drawn;
+  const form = formFor(scope, body);
   const hasOwnPath = chance.happens(0.12);
   // The server resolves the names of a standard body when it creates the function. PL/pgSQL has variables of unknown types.
   const inherited = form === 'standard' ? (callee?.resolution ?? 'plain') : body.resolution;
