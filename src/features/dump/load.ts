@@ -1,9 +1,9 @@
 // Loads a dump with the steps of an import. An import asks its source about settings, functions and views; here, the dump must say.
 import { storeSettings, readSessionSettings } from '../import/adapt/settings.ts';
 import { ifAny } from '../import/lists.ts';
-import { type Archive, except, readArchive } from '../import/load/archive.ts';
+import { type Archive, except, LARGE_OBJECTS, readArchive } from '../import/load/archive.ts';
 import { inLevels } from '../import/load/named-objects.ts';
-import { type Load, restoreInParallel } from '../import/load/run.ts';
+import { type Load, restoreInParallel, restoreLargeObjects } from '../import/load/run.ts';
 import {
   type FixedPath,
   fixPaths,
@@ -16,7 +16,7 @@ import {
 import { completeTables, createTables } from '../import/load/steps.ts';
 import type { Unfinished } from '../import/load/unfinished.ts';
 import { refreshViews } from '../import/load/views.ts';
-import { asSuperuser, type LoadTarget } from '../import/target.ts';
+import { asSuperuser, inParallel, type LoadTarget } from '../import/target.ts';
 import type { Query } from '../feature.ts';
 import { selectRow } from '../query.ts';
 import { dropChecks } from './exclusions/checks.ts';
@@ -109,13 +109,25 @@ export async function prepareForRows(
   return fixed;
 }
 
+/** Large objects load beside the tables. */
+function loadRows(load: Load): Promise<void> {
+  const { target, entries } = load;
+  const rows = entries.filter((entry) => entry.section === 'data' && entry !== LARGE_OBJECTS);
+  const loadTables = async (own: Load): Promise<void> => {
+    for (const part of inLevels(entries, rows)) await restoreInParallel(own, part);
+  };
+  const items = entries.includes(LARGE_OBJECTS) ? [loadTables, restoreLargeObjects] : [loadTables];
+  return inParallel(target, { items, jobs: items.length }, async (worker, queue) => {
+    for (const work of queue) await work({ ...load, target: worker });
+  });
+}
+
 /** In the end, only those functions have a fixed search path that an import would give one. */
 export async function loadArchive(load: Load, dump: OpenDump, settings: CarriedSettings): Promise<Loaded> {
   const { target, database, entries } = load;
   let fixed = await prepareForRows(load, dump);
   const refused = await storeSettings(target, database, settings.carried);
-  const rows = entries.filter(({ section }) => section === 'data');
-  for (const part of inLevels(entries, rows)) await restoreInParallel(load, part);
+  await loadRows(load);
   const unfinished = await completeTables(load, async () => {
     await fixPaths(target, database, fixed, resetStatement);
     fixed = await asSuperuser(

@@ -56,6 +56,20 @@ describeVersions([13, 18], 'on PostgreSQL %i', (version) => {
     expect((await insist({ table: '"My app"."the offers"', as: 'offers' })).excluded.toSorted()).toEqual(checks);
   });
 
+  test("a key that a partition's rows violate is left out in all partitions", async () => {
+    const { server, insist } = await start(
+      version,
+      `create function shard(int) returns int immutable language sql as 'select $1';
+      create table codes (zone int, id int) partition by list (zone); create table near partition of codes default;
+      create table far partition of codes for values in (9); insert into codes values (1, 1), (1, 2);
+      create unique index one_each on codes (zone, shard(id));
+      create or replace function shard(int) returns int immutable language sql as 'select 0'`,
+    );
+    for (const request of [{ as: 'copy' }, { table: 'codes', as: 'old' }])
+      expect((await insist(request)).excluded).toEqual(['index public.one_each']);
+    expect(await server.sql("select count(*) as value from pg_indexes where schemaname = 'public'", 'copy')).toBe('0');
+  });
+
   test('an exclusion takes parts, views and foreign keys along, and never another table or a trigger', async () => {
     const { server, restore, insist } = await start(
       version,

@@ -15,6 +15,7 @@ const INDEXED = [
   ['no_enum', 'mood mood', "select mood = 'ok'"],
   ['no_number', 'id int', 'select id % 2 = 0 and id+1>-1'],
   ['no_date', 'day date', "select (day - date '2020-01-01')::text = ''"],
+  ['no_json', 'document jsonb', `select $1 @> '{"a": ["b"]}'`],
   ['no_qualified', 'label text', "select public.no_text($1) and $1 = 'x'"],
   ['yes_citext', 'email citext', "select $1 = 'A@B'"],
   ['yes_like', 'email citext', "select $1 like 'A%'"],
@@ -43,7 +44,7 @@ describeVersions([15, 18], 'on PostgreSQL %i', (version) => {
       create function folded(text) returns citext immutable language sql as 'select $1::public.citext';
       create function checked(citext) returns bool immutable language sql as $$select $1 = 'A@B'$$;
       create table items (id int, label text, short varchar, mood mood, email citext check (checked(email)), address address,
-        pair pair, numbers int[], day date);
+        pair pair, numbers int[], day date, document jsonb);
       insert into items values (1, 'a@b', 'a', 'ok', 'a@b', 'a@b', row('a@b'), '{1}'); ${indexed.join('; ')};
       ${INDEXED.map(([name]) => `alter function ${name} reset all`).join('; ')}`,
     );

@@ -121,3 +121,12 @@ test("rows follow those that their check reads, and the check's function keeps n
   const state = `select concat(zone, proconfig, obj_description('public'::regnamespace)) as value from "Addresses", pg_proc where proname = 'known'`;
   expect(await server.sql(state, 'shop')).toBe('1ours');
 });
+
+test('a table is compared although its index reaches a function with an unqualified name through an operator', async () => {
+  const schema = `create type mood as enum ('ok'); create table notes as select 'ok' as word;
+    create function is_ok(text) returns bool immutable language sql as $$select $1 = 'ok'::mood::text$$;
+    create operator ### (rightarg = text, function = is_ok); create index on notes (word) where ### word`;
+  const [hosted, server] = await Promise.all([startHosted(15, schema), LoneServer.start(15)]);
+  await startImport(targetOn(server), requestFor(hosted));
+  expect(await server.sql('select word as value from notes', 'shop')).toBe('ok');
+});

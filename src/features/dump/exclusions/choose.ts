@@ -20,10 +20,22 @@ function isRelation({ type }: ArchiveEntry): boolean {
   return /^((FOREIGN )?TABLE|(MATERIALIZED )?VIEW)$/.test(type);
 }
 
+/** The pairs of a partition's index or key and its parent's. An attachment has the name of the former. */
+export function attachedIndexes(entries: Entries): readonly Record<'child' | 'parent', ArchiveEntry>[] {
+  const indexes = new Map(entries.filter(({ type }) => /^(INDEX|CONSTRAINT)$/.test(type)).map((it) => [it.id, it]));
+  return entries.flatMap(({ type, schema, name, needs }) => {
+    const pair = type === 'INDEX ATTACH' ? needs.flatMap((id) => indexes.get(id) ?? []) : [];
+    const child = pair.find((it) => it.schema === schema && ` ${it.name}`.endsWith(` ${name}`));
+    const parent = pair.find((it) => it !== child);
+    return child === undefined || parent === undefined ? [] : { child, parent };
+  });
+}
+
 /** The `chosen` entries with their parts, and with the views and foreign keys that refer to them. */
 export function takenAlong(entries: Entries, chosen: Entries): Entries {
   const partitions = new Set(entries.flatMap(({ type, needs }) => (type === 'TABLE ATTACH' ? needs : [])));
   const byId = new Map(entries.map((entry) => [entry.id, entry]));
+  const attached = attachedIndexes(entries);
   let gone = chosen;
   for (let count = 0; gone.length > count;) {
     count = gone.length;
@@ -37,7 +49,9 @@ export function takenAlong(entries: Entries, chosen: Entries): Entries {
         .flatMap((id) => (type === 'RULE' ? (byId.get(id) ?? []) : []))
         .filter((view) => name === `${view.name} _RETURN`),
     );
-    gone = [...new Set([...gone, ...views])];
+    const known = new Set(gone);
+    const children = attached.flatMap(({ child, parent }) => (known.has(parent) ? child : []));
+    gone = [...new Set([...gone, ...views, ...children])];
   }
   return gone;
 }

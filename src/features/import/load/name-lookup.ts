@@ -47,7 +47,7 @@ interface Catalog {
 
 /** The type's OID. intarray overloads common operators for it, so it is followed like the types of extensions. */
 export const INTEGER_ARRAY = '1007';
-const MAKES_ARRAYS = /array|[[{]|_int[24]|pg_/i;
+const MAKES_ARRAYS = /array|\[\s*\d*\s*\]|\{\s*(?:[-+\d{}]|null)|_int[24]|pg_/i;
 
 function keyOf({ schema, name }: Pick<Named, 'schema' | 'name'>): string {
   return `${schema}\0${name}`;

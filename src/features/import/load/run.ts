@@ -6,7 +6,7 @@ import { shellCommand } from '../../../system/shell-quote.ts';
 import { writeFileIfChanged } from '../../../system/write-file.ts';
 import { runAttached } from '../../repository/pgbackrest/run.ts';
 import { type Client, type LoadTarget, runPipeline } from '../target.ts';
-import { type Archive, type ArchiveEntry, type Entries, LARGE_OBJECT_LINE, LARGE_OBJECTS } from './archive.ts';
+import { type Archive, type ArchiveEntry, type Entries, LARGE_OBJECT_LINE } from './archive.ts';
 
 /** The entries to load, and where they go. */
 export interface Load extends Archive {
@@ -64,7 +64,10 @@ export async function restoreEntries(load: Load, entries: Entries, ...options: r
   for (const { part, isOwnerless } of passes) {
     const list = join(load.target.dir, `entries-${part[0]?.id}`);
     try {
-      await writeList(load, list, part);
+      await writeFileIfChanged(
+        { path: list, mode: 0o600, owner: load.target.runAs },
+        part.map(({ id }) => `${id}\n`).join(''),
+      );
       await restoreList(load, [...options, ...(isOwnerless ? ['--no-owner'] : []), `--use-list=${list}`]);
     } finally {
       await rm(list, { force: true });
@@ -72,16 +75,21 @@ export async function restoreEntries(load: Load, entries: Entries, ...options: r
   }
 }
 
-async function writeList({ target, path: archive }: Load, path: string, entries: Entries): Promise<void> {
-  const lines = entries.flatMap((entry) => (entry === LARGE_OBJECTS ? [] : `${entry.id}\n`));
-  await writeFileIfChanged({ path, mode: 0o600, owner: target.runAs }, lines.join(''));
-  if (!entries.includes(LARGE_OBJECTS)) return;
-  await runPipeline(
-    target,
-    'listing the large objects',
-    { words: [target.program('pg_restore'), '--list', archive] },
-    { words: ['env', `LIST=${path}`, 'awk', `${LARGE_OBJECT_LINE} { print $1 >> ENVIRON["LIST"] }`] },
-  );
+/** It does without --verbose, whose lines would cost more than the objects themselves. */
+export async function restoreLargeObjects({ target, client, options, jobs, path }: Load): Promise<void> {
+  const [list, program] = [join(target.dir, 'large-objects'), target.program('pg_restore')];
+  try {
+    await runPipeline(
+      target,
+      'listing the large objects',
+      { words: [program, '--list', path] },
+      { words: ['env', `LIST=${list}`, 'awk', `${LARGE_OBJECT_LINE} { print $1 > ENVIRON["LIST"] }`] },
+    );
+    const words = [program, ...options, '--exit-on-error', `--jobs=${jobs}`, `--use-list=${list}`, path];
+    await runPipeline(target, 'pg_restore', { words, client });
+  } finally {
+    await rm(list, { force: true });
+  }
 }
 
 /** The messages of several jobs would mix, so a load that records its failures uses only one. */

@@ -135,7 +135,12 @@ export async function readFixedPaths(
 /** The functions that need a path for the time in which a superuser fills the materialized views. See `refreshViews`. */
 export async function readViewPaths(query: Query, searchPath: readonly string[]): Promise<readonly FixedPath[]> {
   const views = await query(`select from pg_class where relkind = 'm' and not (${OWNER_CAN_REFRESH})`);
-  return views.length === 0 ? [] : readFixedPaths(query, searchPath, { writes: false, refreshes: true });
+  if (views.length === 0) return [];
+  // A function can reach another one through a view that only its text names.
+  const evaluated = await selectRows<{ id: string; isIndexed: boolean }>(query, EVALUATED, [false, false]);
+  const indexed = new Set(evaluated.flatMap(({ id, isIndexed }) => (isIndexed ? id : [])));
+  const routines = await selectRows<Routine>(query, ROUTINES, [[]]);
+  return needingPath(query, { routines, candidates: routines.filter(({ id }) => !indexed.has(id)) }, searchPath);
 }
 
 /** The functions that may need a path while these entries are loaded. The catalog cannot say yet which of them the tables will use. */

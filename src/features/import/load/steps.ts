@@ -73,7 +73,7 @@ export async function completeTables(load: Load, afterIndexes?: () => Promise<vo
     ...comparisons,
     ...entries.filter(({ type }) => type === 'ROW SECURITY' || type === 'EVENT TRIGGER'),
   ]);
-  await restoreInParallel(load, except(entries, deferred));
+  await createConstraints(load, except(entries, deferred));
   await loadComparisons(load, comparisons);
   const failures = await buildIndexes(load, indexes);
   await afterIndexes?.();
@@ -84,6 +84,15 @@ export async function completeTables(load: Load, afterIndexes?: () => Promise<vo
     reason: failures.get(index.id) ?? '',
     sql,
   }));
+}
+
+/** Attaching an index takes no time, but can deadlock with another job on nested partitions. Foreign keys may need it. */
+async function createConstraints(load: Load, entries: Entries): Promise<void> {
+  const attachments = entries.filter(({ type }) => type === 'INDEX ATTACH');
+  const later = withDependents(entries, attachments);
+  await restoreInParallel(load, except(entries, later));
+  await restoreEntries(load, attachments);
+  await restoreInParallel(load, except(later, attachments));
 }
 
 async function buildIndexes(load: Load, indexes: Entries): Promise<Failures> {

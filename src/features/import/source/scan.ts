@@ -10,8 +10,9 @@ const PATH = `select concat_ws(', ', 'pg_catalog',
       where setdatabase in (0, d.oid) and (setrole = 0 or pg_get_userbyid(setrole) = session_user) and setting like 'search_path=%'),
     '"$user", public', string_agg(distinct pronamespace::regnamespace::text, ', '),
     (select string_agg(distinct extnamespace::regnamespace::text, ', ') from pg_extension)) as path
-  from pg_depend part join pg_depend used using (classid, objid) join pg_proc p on p.oid = used.refobjid
-  where part.refclassid = 'pg_class'::regclass and part.refobjid = $1::regclass and used.refclassid = 'pg_proc'::regclass
+  from pg_depend part join pg_depend used using (classid, objid)
+    left join pg_operator o on (o.tableoid, o.oid) = (used.refclassid, used.refobjid) join pg_proc p on p.oid = coalesce(oprcode::oid, used.refobjid)
+  where part.refclassid = 'pg_class'::regclass and part.refobjid = $1::regclass and used.refclassid in (p.tableoid, o.tableoid)
     and classid in ('pg_class'::regclass, 'pg_statistic_ext'::regclass)
     and prolang = (select oid from pg_language where lanname = 'sql') and proconfig is null
   having count(*) > 0`;
