@@ -88,7 +88,9 @@ function newPause(application: Application, all: Applications, at: number): Paus
   const isBack = application.stops.every(
     (stop) => at >= stop.since_ms + SLICE_MS * (stop.length + Math.min(HOUR, stop.length)),
   );
-  const isUnexpected = isSudden && isBack && isRegular(application, all);
+  // A calm server's statements are read once a minute, so a small site can seem to work without a break.
+  const isBusy = application.usual_work >= FULL_PACE.workPerS;
+  const isUnexpected = isSudden && isBack && isBusy && isRegular(application, all);
   return {
     since_ms: at,
     length: 0,
