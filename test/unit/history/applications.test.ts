@@ -4,7 +4,7 @@ import type { Series } from '../../../src/features/history/model.ts';
 import { ActingLogins } from '../../../src/features/history/record/acting-logins.ts';
 import { applicationWork } from '../../../src/features/history/record/application-work.ts';
 import { total } from '../../../src/features/history/series.ts';
-import { NO_APPLICATIONS } from '../../../src/features/history/trouble/application.ts';
+import { APPLICATIONS, type Applications, NO_APPLICATIONS } from '../../../src/features/history/trouble/application.ts';
 import { withObservation } from '../../../src/features/history/trouble/applications.ts';
 import { lockouts } from '../../../src/features/history/trouble/lockouts.ts';
 import { silentApplications } from '../../../src/features/history/trouble/pauses.ts';
@@ -18,7 +18,11 @@ type Step = readonly [minutes: number, work: Series, refusals?: Series];
 
 /** One character for each slice: `L` is locked out, `S` is silent, and `.` is neither. */
 function states(...steps: readonly Step[]): string {
-  let [applications, text, lockedOutFor] = [NO_APPLICATIONS, '', 0];
+  return statesAfter(NO_APPLICATIONS, ...steps);
+}
+
+function statesAfter(known: Applications, ...steps: readonly Step[]): string {
+  let [applications, text, lockedOutFor] = [known, '', 0];
   for (const [minutes, work, refusals = {}] of steps)
     for (let slice = 0; slice < 6 * minutes; slice += 1) {
       const seen = { at: 10_000 * text.length, work, refusals, hasTrouble: lockedOutFor >= 7 };
@@ -110,6 +114,15 @@ test.each<[string, ...Step[]]>([
   ],
 ])('an old job does not lock out %s', (_, ...steps) => {
   expect(states(...steps)).not.toContain('L');
+});
+
+test('the refusals that Kornak 0.10 has found usual stay usual after the update', () => {
+  const site = { key: SHOP, age: 50_000, usual_work: 0.5, last_work: 0.5, regularity: 0, streak: 0, slowed: 9 };
+  const stored = APPLICATIONS.parse({ observed: 50_000, list: [{ ...site, usual_refusals: 0.2 }] });
+  const oldJob = { 'shop\tshop\t10.0.0.9\tpassword\t': 2 };
+  const visits = times(30, [1 / 6, { [SHOP]: 5 }, oldJob], [2, {}, oldJob]);
+  expect(statesAfter(stored, ...visits)).not.toContain('L');
+  expect(statesAfter(stored, [2, {}, { 'shop\tshop\t10.0.0.5\tpassword\t': 50 }])).toMatch(/^L+$/);
 });
 
 test('an application that is off at weekends is reported once, and an outage at another time still is', () => {

@@ -4,6 +4,9 @@ import type { DeepReadonly } from '../../../client/endpoint.ts';
 import type { Series } from '../model.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, SLICE_MS } from '../tiers.ts';
 
+/** The key for the usual refusals that Kornak 0.10 has stored without their reason. They fade as the reasons are learned. */
+export const ANY_REASON = '';
+
 const APPLICATION = z.object({
   /** `detailKey(user, database)`. */
   key: z.string(),
@@ -14,7 +17,7 @@ const APPLICATION = z.object({
   last_work: z.number(),
   /** Refused logins a second that did not keep it from working. Only Kornak 0.10 reads this, and it lacks the fields with a default. */
   usual_refusals: z.number(),
-  /** The same by `detailKey(user, reason)`. */
+  /** The same by `detailKey(user, reason)`, or `ANY_REASON`. */
   usual_by_reason: z.record(z.string(), z.number()).default({}),
   /** Those with its name, in the worst minutes of about the last day. */
   peak_refusals: z.number().default(0),
@@ -52,10 +55,17 @@ const APPLICATION = z.object({
 export type Application = DeepReadonly<z.output<typeof APPLICATION>>;
 export type Pause = NonNullable<Application['pause']>;
 
+/** Without this, a forgotten job that Kornak 0.10 was used to would look like a new lockout after the update. */
+function withEarlierRefusals(application: Application): Application {
+  const { usual_refusals: rate, usual_by_reason: byReason } = application;
+  if (rate === 0 || Object.keys(byReason).length > 0) return application;
+  return { ...application, usual_by_reason: { [ANY_REASON]: rate }, peak_refusals: rate };
+}
+
 export const APPLICATIONS = z.object({
   /** The time since an application first worked steadily. */
   observed: z.number(),
-  list: z.array(APPLICATION),
+  list: z.array(APPLICATION.transform(withEarlierRefusals)),
 });
 export type Applications = DeepReadonly<z.output<typeof APPLICATIONS>>;
 

@@ -6,6 +6,7 @@ import { parseRefusal } from '../refusals.ts';
 import { added, total } from '../series.ts';
 import { SLICE_MS } from '../tiers.ts';
 import {
+  ANY_REASON,
   type Application,
   type Applications,
   AVERAGE,
@@ -59,7 +60,7 @@ export function suspectRefusals(application: Application, all: Applications, see
   const counts = byReason(refusals);
   const isUnusual = (reason: string): boolean => {
     // Rare refusals also vary by chance, by about the square root of their number.
-    const usual = (usualByReason[reason] ?? 0) * SLICE_S;
+    const usual = ((usualByReason[reason] ?? 0) + (usualByReason[ANY_REASON] ?? 0)) * SLICE_S;
     return (counts[reason] ?? 0) > FACTOR * (usual + Math.sqrt(usual));
   };
   return Object.fromEntries(Object.entries(refusals).filter(([refusal]) => isUnusual(reasonOf(refusal))));
