@@ -43,11 +43,17 @@ test.each(PREFIXES.flatMap((prefix) => NAMES.map((name) => [prefix, name])))(
   },
 );
 
-test("the client's address shows where the name of a database ends", () => {
+test('a severity in the name of a database is not counted', () => {
   const log = ['FATAL:  password authentication failed for user "shop"', 'DETAIL:  Connection matched line 3']
     .map((text) => `${TIME} [7] shop@x ERROR:  deadlock detected 10.0.0.5 ${text}\n`)
     .join('');
-  expect(errorsOf(log)).toEqual({ login: 1 });
+  expect(errorsOf(log)).toEqual({});
+});
+
+test('a value with an address and a severity is no trouble of the server, if the prefix has no address', () => {
+  const value = '10 10.0.0.9 PANIC:  could not locate a valid checkpoint record';
+  const log = `${TIME} [7] shop@shop ERROR:  invalid input syntax for type integer: "${value}"\n`;
+  expect(messagesIn(log, 'stderr').flatMap((message) => troubleFrom(message) ?? [])).toEqual([]);
 });
 
 test.each([

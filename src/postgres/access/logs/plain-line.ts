@@ -29,17 +29,21 @@ const LABEL = /(?<!\p{L})(\p{L}{1,32})\s?[:：] {2}/gu;
 /** log_error_verbosity adds it. */
 const SQLSTATE = /^[0-9A-Z]{5}: /;
 
-/** The severity is the first word with a colon and two spaces after it, unless that is a part of a name in the prefix. */
+/**
+ * The severity is the first word with a colon and two spaces after it, unless that is a part of a name in the prefix.
+ * Undefined if the line has no severity, or does not show which one is the server's.
+ */
 export function splitPlainLine(line: string): PlainLine | undefined {
   const head = line.slice(0, HEAD_CHARS);
   let label = labelFrom(head, 0);
   // The prefix has two names that a client may choose freely: the user and the database.
   for (let names = 0; label !== undefined && names < 2; names += 1) {
-    const own = head.includes('  ', label.end) ? labelAfterName(head, label) : undefined;
+    const nameEnd: number | undefined = head.includes('  ', label.end) ? endOfQuotedName(head, label) : undefined;
+    const own: Label | undefined = nameEnd === undefined ? undefined : labelFrom(head, nameEnd);
     if (own === undefined) break;
     label = own;
   }
-  if (label === undefined) return undefined;
+  if (label === undefined || isAmbiguous(head, label)) return undefined;
   const text = line.slice(label.end).replace(SQLSTATE, '');
   return { prefix: line.slice(0, label.start), severity: label.severity, text };
 }
@@ -48,12 +52,6 @@ function labelFrom(head: string, from: number): Label | undefined {
   LABEL.lastIndex = from;
   const match = LABEL.exec(head);
   return match === null ? undefined : { severity: match[1] ?? '', start: match.index, end: LABEL.lastIndex };
-}
-
-/** Undefined unless the line shows that `label` is a part of a name. */
-function labelAfterName(head: string, label: Label): Label | undefined {
-  const nameEnd = endOfQuotedName(head, label);
-  return nameEnd === undefined ? labelAfterAddress(head, label) : labelFrom(head, nameEnd);
 }
 
 /** The message about a refused login quotes the name, so the same text appears twice: in the prefix, and between quotes. */
@@ -69,14 +67,17 @@ function endOfQuotedName(head: string, { start, end }: Label): number | undefine
   return undefined;
 }
 
-/** With `%u@%d %h`, the server's label follows the client's address, and a label before that is a part of the database's name. */
-function labelAfterAddress(head: string, label: Label): Label | undefined {
-  const at = head.lastIndexOf('@', label.start);
-  if (at < 0 || hasAddress(head.slice(0, label.start).split(' '))) return undefined;
+/**
+ * Whether an address and another label follow. With `%u@%d %h`, `label` is then a part of the database's name. With `%u@%d`, the other
+ * label is a part of a client's value. The line is the same in both cases.
+ */
+function isAmbiguous(head: string, label: Label): boolean {
+  const at = head.includes('  ', label.end) ? head.lastIndexOf('@', label.start) : -1;
+  if (at < 0 || hasAddress(head.slice(0, label.start).split(' '))) return false;
   const last = at + NAME_CHARS + ADDRESS_CHARS;
   for (let next = labelFrom(head, label.end); next && next.start <= last; next = labelFrom(head, next.end))
-    if (hasAddress(head.slice(at, next.start).split(' ').slice(-2))) return next;
-  return undefined;
+    if (hasAddress(head.slice(at, next.start).split(' ').slice(-2))) return true;
+  return false;
 }
 
 function hasAddress(words: readonly string[]): boolean {
