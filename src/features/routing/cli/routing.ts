@@ -29,7 +29,7 @@ export async function showRouting(named: string | undefined, isJson: boolean, se
   session.terminal.out(
     isJson ? spacedJson(JSON.parse(JSON.stringify(status))) : statusText(cluster, status, crowdedPercent(view)),
   );
-  return status.proxies.some((proxy) => proxy.problem !== undefined || isFull(proxy)) ? 1 : 0;
+  return status.proxies.some(({ problem }) => problem !== undefined) ? 1 : 0;
 }
 
 function statusText(cluster: string, { primary, proxies }: RoutingStatus, percentMin: number): string {
