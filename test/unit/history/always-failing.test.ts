@@ -55,7 +55,7 @@ test.each([
   ['a statement that is no longer sent', 10 * MINUTE, 'OX  ', '.!..'],
   ['a new constraint', 2 * MINUTE, 'Oddd', '...!'],
   ['a usual error that now happens every time', MINUTE, 'OdODDDDD', '.......!'],
-  ['a small site that is locked out', 2 * MINUTE, 'ooooorrrro', '.......!!.'],
+  ['a small site that is locked out', 3 * MINUTE, 'ooooorrrro', '.......!!.'],
   ['a typo', MINUTE, 'xxxxxx', '......'],
   ['a migration of a minute', 1, 'OxxxxxxO          ', '..................'],
   ['a user who repeats a wrong input', HOUR, 'ODo', '...'],

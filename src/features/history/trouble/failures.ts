@@ -43,6 +43,8 @@ type Attempts = Pick<Failure, 'key' | 'kind' | 'message' | 'text' | 'database'> 
 const LOGIN = 'login';
 /** A run of this many failures is reported when a deploy or a failover would have ended. */
 const RUN = { count: 3, lengthMs: 2 * MINUTE_MS };
+/** A login waits longer, so that `requests_failing` comes first if it applies. */
+const LOGIN_RUN_MS = 150_000;
 /** It must have worked `successes` times, and fail during `spanMs`. The error is usual once it has passed by itself `runs` times. */
 const FAULT = { successes: 5, spanMs: 0, runs: 5 };
 /** For the errors that healthy applications get too. A user may repeat the same wrong input at once. */
@@ -151,7 +153,8 @@ function isLasting({ last_ms: lastMs }: Failure, { since_ms: sinceMs, count }: R
 
 /** A forgotten job or a scanner is refused whether or not the application wants to work, so the length of a usual run proves nothing. */
 function isLoginBroken(failure: Failure, run: Run, applications: Applications, seen: Observation): boolean {
-  if (failure.successes < FAULT.successes || seen.at - run.since_ms >= ABANDONED.maxMs) return false;
+  const lengthMs = seen.at + SLICE_MS - run.since_ms;
+  if (failure.successes < FAULT.successes || lengthMs < LOGIN_RUN_MS || lengthMs > ABANDONED.maxMs) return false;
   const isUsual = failure.longest_run >= RUN.count || failure.runs >= FAULT.runs;
   return !isUsual || run.is_reported || isOverdue(failure.key, failure.text, applications, seen);
 }
