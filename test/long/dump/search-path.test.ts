@@ -23,6 +23,7 @@ const INDEXED = [
   ['yes_cast', 'label text', "select $1::public.citext in ('A@B')"],
   ['yes_result', 'label text', "select strpos(public.folded($1), 'A') = 1"],
   ['yes_callee', 'label text', 'select public.yes_cast($1)'],
+  ['yes_checked', 'label text', 'select $1::public.verified is null'],
   ['yes_row', 'pair pair', "select ($1).email = 'A@B'"],
   ['yes_similar', 'label text', "select $1 % 'a@b'"],
   ['yes_built', 'id int', 'select (array[id] + 1) is null'],
@@ -43,6 +44,7 @@ describeVersions([15, 18], 'on PostgreSQL %i', (version) => {
       create type mood as enum ('ok'); create domain address as citext; create type pair as (email citext);
       create function folded(text) returns citext immutable language sql as 'select $1::public.citext';
       create function checked(citext) returns bool immutable language sql as $$select $1 = 'A@B'$$;
+      create domain verified as text check (checked(value::citext));
       create table items (id int, label text, short varchar, mood mood, email citext check (checked(email)), address address,
         pair pair, numbers int[], day date, document jsonb);
       insert into items values (1, 'a@b', 'a', 'ok', 'a@b', 'a@b', row('a@b'), '{1}'); ${indexed.join('; ')};

@@ -43,6 +43,8 @@ interface Catalog {
   readonly routines: readonly Body[];
   readonly names: readonly Named[];
   readonly links: readonly TypeLink[];
+  /** A function that names one of these may need a path, even if it qualifies the name. */
+  readonly doubtful: readonly Pick<Named, 'schema' | 'name'>[];
 }
 
 /** The type's OID. intarray overloads common operators for it, so it is followed like the types of extensions. */
@@ -64,6 +66,7 @@ export function pathFinder(
   const names = groupedBy(catalog.names, keyOf);
   const routines = groupedBy(catalog.routines, ({ schema, bareName }) => keyOf({ schema, name: `${bareName}(` }));
   const links = groupedBy(catalog.links, ({ source }) => source);
+  const doubtful = new Set(catalog.doubtful.map(keyOf));
   const usable = searchPath.filter((name) => name !== '""');
   const read = new Map<Body, Mentions>();
 
@@ -82,8 +85,8 @@ export function pathFinder(
   };
 
   const searches = (routine: Body, schemas: readonly string[]): boolean => {
-    const { bare, isFormula } = mentionsOf(routine);
-    if (bare.includes('execute')) return true;
+    const { bare, qualified, isFormula } = mentionsOf(routine);
+    if (bare.includes('execute') || qualified.some((name) => doubtful.has(keyOf(name)))) return true;
     const found = schemas
       .flatMap((schema) => bare.flatMap((name) => names.get(keyOf({ schema, name })) ?? []))
       .filter(({ isHidden }) => !isHidden || schemas.indexOf('pg_catalog') > 0)

@@ -98,6 +98,13 @@ const TYPE_LINKS = `select distinct source::text, target::text from (
     union all select 'int2[]'::regtype, ${INTEGER_ARRAY}::oid) links(source, target)
   where target >= 16384 or target in (${INTEGER_ARRAY}, 'int2[]'::regtype)`;
 
+/** The views, and the domains whose checks call a user's function. Those functions run with the path of whoever names them. */
+const DOUBTFUL = `select nspname as schema, typname as name from pg_type t join pg_namespace n on n.oid = typnamespace
+  where t.oid >= 16384 and (exists (select from pg_class c where c.oid = typrelid and relkind = 'v')
+    or typtype = 'd' and (exists (select from pg_type base where base.oid = t.typbasetype and base.typtype = 'd')
+      or exists (select from pg_constraint c join pg_depend on (classid, objid) = (c.tableoid, c.oid)
+        where contypid = t.oid and refclassid = 'pg_proc'::regclass)))`;
+
 /** Returns the `candidates` among the `routines` that need a path. */
 async function needingPath(
   query: Query,
@@ -107,7 +114,9 @@ async function needingPath(
 ): Promise<readonly FixedPath[]> {
   if (candidates.length === 0) return [];
   const names = [...(await selectRows<Named>(query, NAMES)), ...futureNames];
-  const pathFor = pathFinder({ routines, names, links: await selectRows<TypeLink>(query, TYPE_LINKS) }, searchPath);
+  const links = await selectRows<TypeLink>(query, TYPE_LINKS);
+  const doubtful = await selectRows<Pick<Named, 'schema' | 'name'>>(query, DOUBTFUL);
+  const pathFor = pathFinder({ routines, names, links, doubtful }, searchPath);
   return candidates.flatMap((routine) => {
     const path = pathFor(routine);
     return path === undefined ? [] : { id: routine.id, name: routine.name, path: [...path, 'pg_temp'].join(', ') };
