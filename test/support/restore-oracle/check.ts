@@ -35,8 +35,9 @@ const LEFT_OUT = /^(OWNER OF|ACL|DEFAULT ACL|EVENT TRIGGER|PUBLICATION|COMMENT -
 /** What a table loses under a new name. */
 const TIES = /^(FOREIGN KEYS|TRIGGERS|RULES|STATISTICS)$/;
 const ADDED_PATH = /^ +SET search_path TO .*\n/m;
-const UPDATES = `select format('update only %s set %2$I = %2$I', c.oid::regclass, attname) as text
-  from pg_class c join pg_attribute on attrelid = c.oid and attnum = 2 where c.oid >= 16384 and relkind = 'r'`;
+const UPDATES = `select format('update only %s set %2$I = %2$I where id <> 1', c.oid::regclass, attname) as text
+  from pg_class c join pg_attribute on attrelid = c.oid and attnum = 2 where c.oid >= 16384 and relkind = 'r'
+    and exists (select from pg_attribute where attrelid = c.oid and attname = 'id')`;
 const TABLES = `select oid::regclass::text as name from pg_class where oid >= 16384 and relkind in ('r', 'm')`;
 
 /** The table comes last, because it changes the original. */
@@ -155,7 +156,7 @@ function importRequest({ lab }: Trial, source: string): ImportRequest {
   return { url, password: OWNER, database: 'imported', jobs: 2, keep_grants: true };
 }
 
-/** Every row is written again while the import follows, so the subscription runs the tables' functions. The finish closes the source. */
+/** The rows are written again while the import follows, so the subscription runs the tables' functions. The finish closes the source. */
 async function followClone(trial: Trial): Promise<ImportResult> {
   const { server } = trial.lab;
   const [target, step] = [targetOn(server), { database: 'imported' }];

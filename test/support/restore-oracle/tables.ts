@@ -149,7 +149,8 @@ function addForeignKey(scope: Scope, table: Table, earlier: readonly Table[]): v
 
 function addCheck(scope: Scope, table: Table): void {
   const test = evaluated(...addCall(scope, table, 'bool'));
-  addConstraint(scope, table, `check (${test} is not null) ${scope.chance.oneOf('', '', 'not valid')}`);
+  // The first row violates a check that is not valid.
+  addConstraint(scope, table, `check (${test} is not null${scope.chance.oneOf(')', ')', ' and id <> 1) not valid')}`);
 }
 
 function addUniqueKey(scope: Scope, table: Table): void {
