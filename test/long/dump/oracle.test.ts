@@ -5,6 +5,9 @@ import type { LoginServer } from '../../support/logins/server.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
 import { checkSeed, startOracle } from '../../support/restore-oracle/check.ts';
 
+/** The odd ones run on PostgreSQL 15. Those after the first 16 have each found a fault. */
+const SEEDS = [...Array.from({ length: 16 }, (_, index) => 101 + index), 7, 10, 17, 119, 128, 145, 146, 1004];
+
 describeVersions([15, 18], 'on PostgreSQL %i', (version) => {
   const cleanUps: (() => void | Promise<void>)[] = [];
   let lab: LoginServer;
@@ -13,8 +16,7 @@ describeVersions([15, 18], 'on PostgreSQL %i', (version) => {
     for (const cleanUp of cleanUps) await cleanUp();
   });
 
-  // The odd seeds from 101 on run on 15, and the even ones on 18.
-  test.each(Array.from({ length: 12 }, (_, index) => 102 - (version % 2) + 2 * index))('seed %i', async (seed) => {
+  test.each(SEEDS.filter((seed) => seed % 2 === version % 2))('seed %i', async (seed) => {
     expect(await checkSeed(lab, seed)).toEqual([]);
   });
 });

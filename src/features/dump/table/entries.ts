@@ -93,19 +93,39 @@ export function tableEntries(entries: Entries, root: ArchiveEntry, isRenamed: bo
     notes,
     evaluated: withNeeded(
       entries,
-      own.filter(({ type }) => EVALUATED.test(type)),
+      [...own, ...ofReferencedTables(entries, own)].filter(({ type }) => EVALUATED.test(type) || type === 'STATISTICS'),
     ),
   };
 }
 
+/** Checking a foreign key plans a query on the live table that it refers to, which looks into the functions of that table's indexes. */
+function ofReferencedTables(entries: Entries, own: Entries): Entries {
+  const needed = new Set(own.flatMap(({ type, needs }) => (type === 'FK CONSTRAINT' ? needs : [])));
+  const tables = entries.filter(({ id, type }) => type === 'TABLE' && needed.has(id));
+  return belongingTo(entries, familyOf(entries, tables));
+}
+
+/** The checks that older rows may violate. A partition needs those of its parents too, or it could not be attached. */
+function unvalidatedChecks(entries: Entries, own: Entries): Entries {
+  const ids = new Set(own.map(({ id }) => id));
+  const tables = withNeeded(entries, own).filter(({ type }) => type === 'TABLE');
+  const appliesToOwn = ({ needs }: ArchiveEntry): boolean => {
+    const holders = tables.filter(({ id }) => needs.includes(id));
+    return holders.length > 0 && familyOf(entries, holders).some(({ id }) => ids.has(id));
+  };
+  return entries.filter(
+    (entry) => /^(CHECK )?CONSTRAINT$/.test(entry.type) && / NOT VALID;$/m.test(entry.sql) && appliesToOwn(entry),
+  );
+}
+
 /**
  * What the scratch database needs, which does not include the plain indexes. `lookups` has the rows of the other tables that the
- * table's constraints and generated columns may read.
+ * table's constraints and generated columns may read. `afterRows` is not among the `definitions`.
  */
 export function scratchEntries(
   entries: Entries,
   { own }: TableEntries,
-): Record<'required' | 'definitions' | 'lookups', Entries> {
+): Record<'required' | 'definitions' | 'lookups' | 'afterRows', Entries> {
   const required = except(own, withDependents(own, own.filter(isPlainIndex)));
   const named = namedByFunctions(
     entries,
@@ -121,10 +141,17 @@ export function scratchEntries(
   // The dump does not say which extension has the default operator class of an exclusion constraint.
   const hasExclusion = required.some(({ sql }) => sql.includes(' EXCLUDE USING '));
   const extensions = hasExclusion ? entries.filter(({ type }) => type === 'EXTENSION') : [];
+  const checks = unvalidatedChecks(entries, own);
   const definitions = withDependents(
     entries,
-    withNeeded(entries, [...required, ...named, ...nameable, ...extensions]),
+    withNeeded(entries, [...required, ...named, ...nameable, ...extensions, ...checks]),
     ({ type }) => type === 'ACL',
   );
-  return { required, definitions, lookups: except(rowsOf(entries, named), own) };
+  const afterRows = withDependents(definitions, checks);
+  return {
+    required,
+    definitions: except(definitions, afterRows),
+    lookups: except(rowsOf(entries, named), own),
+    afterRows,
+  };
 }

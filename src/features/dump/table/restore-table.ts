@@ -2,7 +2,7 @@
 import { DUMP_ERRORS } from '../../../errors/features/dump.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { storeSettings } from '../../import/adapt/settings.ts';
-import { type Entries, entryName, withNeeded } from '../../import/load/archive.ts';
+import { type Entries, entryName, except, withDependents, withNeeded } from '../../import/load/archive.ts';
 import { inLevels } from '../../import/load/named-objects.ts';
 import { EntryFailure, restoreEntries } from '../../import/load/run.ts';
 import { completeTables } from '../../import/load/steps.ts';
@@ -65,7 +65,7 @@ async function loadWholeScript(job: Job): Promise<Entries> {
  */
 async function loadDefinitions(job: Job, chosen: TableEntries): Promise<() => Promise<void>> {
   const [load, failures] = [scratchLoad(job), new Map<string, string>()];
-  const { required, definitions, lookups } = scratchEntries(load.entries, chosen);
+  const { required, definitions, lookups, afterRows } = scratchEntries(load.entries, chosen);
   const lenient = { ...load, entries: definitions, failures };
   await prepareForRows(lenient, job.dump);
   await storeSettings(job.target, job.scratch, settingsOf(job).carried);
@@ -85,10 +85,22 @@ async function loadDefinitions(job: Job, chosen: TableEntries): Promise<() => Pr
     ...lookups.filter(({ needs }) => !needs.some((id) => failures.has(id))),
     ...required.filter(({ section }) => section === 'data'),
   ];
-  return () =>
-    keepingTriggerStates(job, () =>
+  return async () => {
+    await keepingTriggerStates(job, () =>
       restoreEntries(load, inLevels(load.entries, rows).flat(), '--data-only', '--disable-triggers'),
     );
+    // Another table's entry can have failed, and so can a parent's check that needs it.
+    await restoreEntries(
+      load,
+      except(
+        afterRows,
+        withDependents(
+          load.entries,
+          definitions.filter(({ id }) => failures.has(id)),
+        ),
+      ),
+    );
+  };
 }
 
 /** With --disable-triggers, pg_restore ends by enabling every trigger in the ordinary way, also one that was disabled. */
