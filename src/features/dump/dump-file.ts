@@ -15,11 +15,21 @@ export interface DumpFile {
   readonly hasLookup?: boolean;
   /** Whether a plain script fills materialized views. */
   readonly hasViews?: boolean;
-  /** Whether a script from pg_dump may have a trigger that needs the operator of an extension. */
+  /** Whether a script from pg_dump may have a trigger that needs the operator of an extension, and its triggers can run separately. */
   readonly hasComparisons?: boolean;
 }
 
+/** What a script has shown of its triggers so far. */
+interface Triggers {
+  isInside: boolean;
+  compare: boolean;
+  needSettings: boolean;
+}
+
 const OVERLAP_CHARS = 64;
+/** Between its objects, such a script changes a setting that the later ones rely on. pg_dump set the path there before 10.3. */
+const SWITCHES = /\nSET (?:SESSION AUTHORIZATION |search_path = .*pg_catalog;)/;
+const TYPE_OR_COMPARISON = /; Type: ([A-Z]+)| IS DISTINCT FROM /g;
 const UTF16_MARKS = new Set([0xfffe, 0xfeff]);
 
 /** Throws an Error that says why the file cannot be restored. */
@@ -40,7 +50,8 @@ export async function checkedFile(path: string, signal: AbortSignal): Promise<Du
 /** psql would accept a truncated script. */
 async function checkScript(chunks: AsyncIterable<Buffer>): Promise<Omit<DumpFile, 'path' | 'format'>> {
   let [tail, isDump, isComplete, hasScheduler] = ['\n', false, false, false];
-  let [hasLookup, hasViews, hasComparisons] = [false, false, false];
+  let [hasLookup, hasViews] = [false, false];
+  const triggers: Triggers = { isInside: false, compare: false, needSettings: false };
   for await (const chunk of chunks) {
     const text = tail + chunk.toString('latin1');
     checkText(text, tail === '\n');
@@ -49,11 +60,19 @@ async function checkScript(chunks: AsyncIterable<Buffer>): Promise<Omit<DumpFile
     hasScheduler ||= text.includes('\n-- Name: pg_cron; Type: EXTENSION;');
     hasLookup ||= text.includes(LOOKUP_HEADING);
     hasViews ||= text.includes('; Type: MATERIALIZED VIEW DATA;');
-    hasComparisons ||= text.includes(' IS DISTINCT FROM ');
+    noteTriggers(triggers, text);
     tail = text.slice(-OVERLAP_CHARS);
   }
   if (isDump && !isComplete) throw new Error('it is truncated');
-  return { isDump, hasScheduler, hasLookup, hasViews, hasComparisons: isDump && hasComparisons };
+  const hasComparisons = isDump && triggers.compare && !triggers.needSettings;
+  return { isDump, hasScheduler, hasLookup, hasViews, hasComparisons };
+}
+
+function noteTriggers(triggers: Triggers, text: string): void {
+  triggers.needSettings ||= SWITCHES.test(text);
+  for (const [, type] of text.matchAll(TYPE_OR_COMPARISON))
+    if (type === undefined) triggers.compare ||= triggers.isInside;
+    else triggers.isInside = type === 'TRIGGER';
 }
 
 function checkText(text: string, isStart: boolean): void {

@@ -54,7 +54,8 @@ const SKIPPED = `; Type: (ACL|DEFAULT ACL|EXTENSION|SECURITY LABEL);|^-- Name: (
 /** Does for a plain script what --no-owner and --no-tablespaces do, and leaves the data of COPY alone. The extensions exist already, and --clean must not drop them. */
 const WITHOUT_OWNERS = String.raw`
   !copying && /^-- (Data for )?Name: / { data = /^-- Data/; started = 1 }
-  !started && /^DROP (EXTENSION|SCHEMA) / { next }
+  /^-- PostgreSQL database dump\r?$/ { dump = 1 }
+  dump && !started && /^DROP (EXTENSION|SCHEMA) / { next }
   !data && /^(ALTER .* OWNER TO .*|SET SESSION AUTHORIZATION .*);\r?$/ { next }
   !copying && /^SET default_tablespace = / { next }
   !data && !/^CREATE SCHEMA IF NOT EXISTS / { sub(/^CREATE SCHEMA /, "CREATE SCHEMA IF NOT EXISTS ") }

@@ -4,9 +4,9 @@ import { sqlTokens } from '../../postgres/access/sql/without-literals.ts';
 
 const MENTION = /passw|passphrase|pwd|(?<![a-z])(?:pg|db)?pass(?![a-z])/i;
 const HIDDEN_STRING = `'${HIDDEN}'`;
-/** What PostgreSQL writes before a statement, or a part of one, in its log. */
+/** What PostgreSQL writes before a statement, or a part of one, in its log. In other languages, only the statement's first word tells. */
 const LOGGED_STATEMENT =
-  /\b(?:statement|query|query text|was running|process \d{1,10}|(?:execute|parse|bind) [^\n]{1,130}?): |\b(?:statement|expression|assignment|near) "/i;
+  /\b(?:statement|query|query text|was running|process \d{1,10}|(?:execute|parse|bind) [^\n]{1,130}?): |\b(?:statement|expression|assignment|near) "| {2}(?:\S{1,30} ?: )?(?:select|with|insert|update|delete|call|copy|create|alter|set)\s/i;
 /** A quote, or the value of SET, which needs none. */
 const FIRST_VALUE = /'|\$(?:[^\s\d$][^\s$]{0,999})?\$|(?<=(?:pass|pwd)\w{0,63}"?\s{1,9}to\s{1,9})\S/i;
 

@@ -69,6 +69,65 @@ test('a dropped table is restored under its qualified name', async () => {
   expect(await server.sql('table "Orders"')).toBe('1');
 });
 
+test('a script that somebody wrote keeps its DROP statements when it is restored for an owner', async () => {
+  const server = await LoneServer.start();
+  await server.sql('create role app login');
+  const script = [
+    'CREATE SCHEMA scratch;',
+    'DROP SCHEMA scratch;',
+    'CREATE TABLE steps (value text);',
+    'COPY steps FROM stdin;',
+    'DROP EXTENSION citext',
+    '\\.\n',
+  ].join('\n');
+
+  await restoreScript(server, script, { as: 'shop', owner: 'app' });
+
+  expect(await server.sql("select to_regnamespace('scratch') as value", 'shop')).toBe('null');
+  expect(await server.sql('table steps', 'shop')).toBe('DROP EXTENSION citext');
+});
+
+test.each(['users', 'paths'] as const)('the triggers of an SQL file that switches %s are restored', async (as) => {
+  const server = await LoneServer.start();
+  await server.sql(`create role ann; create role bob; create table a (id int); create table b ();
+    create trigger changed before update on a for each row when (old.id is distinct from new.id)
+      execute function suppress_redundant_updates_trigger();
+    alter table a owner to ann; alter table b owner to bob; create policy own on b using (true)`);
+  const scripts = {
+    users: `GRANT CREATE ON SCHEMA public TO ann, bob;\n${await server.run('pg_dump', '--use-set-session-authorization')}`,
+    // As pg_dump wrote it before 10.3.
+    paths: (await server.run('pg_dump', '--table=a'))
+      .replace(/^SELECT pg_catalog.set_config.*/m, '')
+      .replace(
+        '-- Name: a; ',
+        '-- Name: sales; Type: SCHEMA; Schema: -;\nCREATE SCHEMA sales;\nSET search_path = sales, pg_catalog;\n$&',
+      )
+      .replaceAll('public.', ''),
+  };
+
+  await restoreScript(server, scripts[as], { as });
+
+  expect(await server.sql('select tgname as value from pg_trigger', as)).toBe('changed');
+});
+
+test('a trigger in an SQL_ASCII database keeps the bytes that are not UTF-8', async () => {
+  const server = await LoneServer.start();
+  await server.sql("create database legacy template template0 encoding 'SQL_ASCII' locale 'C'");
+  await server.sql(
+    String.raw`create extension citext; create table a (name text); do $$ begin execute format(
+      'create trigger changed before update on a for each row when (new.name is distinct from %L) execute function suppress_redundant_updates_trigger()',
+      convert_from('\xe4', 'SQL_ASCII')); end $$`,
+    'legacy',
+  );
+  const context = server.dumpContext(server.dir);
+  const { id } = await createDump(context, ['legacy'], TASK);
+
+  await restoreDump(context, { dump: id, database: 'legacy', as: 'copy' }, TASK);
+
+  const definition = 'select md5(pg_get_triggerdef(oid)) as value from pg_trigger';
+  expect(await server.sql(definition, 'copy')).toBe(await server.sql(definition, 'legacy'));
+});
+
 test("a dump with the lookup function of Kornak 0.3 is restored, with or without PgBouncer's role", async () => {
   const server = await LoneServer.start();
   await server.sql('create database shop');

@@ -40,6 +40,14 @@ test.each([
   expect(entries.filter((text) => text.includes('hidden'))).toEqual([]);
 });
 
+test.each(['ОШИБКА:  сбой\nОПЕРАТОР:  ', 'INSTRUCTION :  ', 'LOG:  Anweisung: ', 'LOG:  Dauer: 12 ms  Anweisung: '])(
+  'neither does a log in another language, after %j',
+  (start) => {
+    for (const text of ["SET app.db_password TO 'hidden'", `alter server a options (set "password" 'hidden')`])
+      expect(withoutLoggedSecrets(start + text, [])).not.toContain('hidden');
+  },
+);
+
 test.each([
   'set app.db_password to hidden',
   'set app.db_password to "hidden"',

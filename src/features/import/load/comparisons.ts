@@ -18,7 +18,10 @@ export interface BorrowedOperators {
   readonly giveBack: string;
   /** Adjusts the places where statements do name their schema. */
   readonly adjust: (sql: string) => string;
-  /** False if they may name an operator of the user's, which `adjust` could not tell from an extension's in the same schema. */
+  /**
+   * False if they may name an operator of the user's, which `adjust` could not tell from an extension's in the same schema.
+   * Also false if reading them has replaced bytes that are not UTF-8, which an SQL_ASCII database can have.
+   */
   readonly suits: (sql: string) => boolean;
 }
 
@@ -49,7 +52,9 @@ export async function readOperators(query: Query): Promise<BorrowedOperators | u
       ...operators.map((it) => `ALTER OPERATOR ${own}.= ${it.arguments} SET SCHEMA ${it.schema};`),
       `DROP SCHEMA ${own};`,
     ].join('\n'),
-    suits: (sql) => !operators.some(({ schema, isShared }) => isShared && sql.includes(`OPERATOR(${schema}.=)`)),
+    suits: (sql) =>
+      !sql.includes('\uFFFD') &&
+      !operators.some(({ schema, isShared }) => isShared && sql.includes(`OPERATOR(${schema}.=)`)),
     adjust: (sql) =>
       sql.replaceAll(QUALIFIED_OR_QUOTED, (text, schema?: string) =>
         operators.some((it) => it.schema === schema) ? `OPERATOR(${own}.=)` : text,
