@@ -125,6 +125,10 @@ test('the refusals that Kornak 0.10 has found usual stay usual after the update'
   expect(statesAfter(stored, [2, {}, { 'shop\tshop\t10.0.0.5\tpassword\t': 50 }])).toMatch(/^L+$/);
 });
 
+test('a new application whose first slice shows next to no work can be locked out', () => {
+  expect(states([1 / 6, { [SHOP]: 0.1 }], [1, BUSY], [2, {}, { [NO_NAME]: 200 }])).toMatch(/L{8}$/);
+});
+
 test('an application that is off at weekends is reported once, and an outage at another time still is', () => {
   const weeks = times(2, [5 * DAY, BUSY], [2 * DAY, {}]);
   expect(states(...weeks, [2.5 * DAY, BUSY], [5, {}]).match(/S+/g)).toHaveLength(2);

@@ -10,6 +10,7 @@ import {
   isIdle,
   MINUTE,
   type Observation,
+  WORK_PER_S_MIN,
 } from './application.ts';
 import { lockoutOf, nextRefusals, suspectRefusals } from './lockouts.ts';
 import { FULL_PACE, nextPresence } from './pauses.ts';
@@ -89,7 +90,9 @@ function nextWork(application: Application, seen: Observation, isLockedOut: bool
 }
 
 function nextDips(application: Application, seen: Observation, age: number): Partial<Application> {
-  if (seen.hasTrouble || application.pause?.is_unexpected === true) return {};
+  // The first reading of a newcomer has no earlier one to be compared with.
+  const isStarting = application.worked === application.age && application.usual_work < WORK_PER_S_MIN;
+  if (isStarting || seen.hasTrouble || application.pause?.is_unexpected === true) return {};
   const hourly = movingAverage(Math.min(age, HOUR));
   return {
     usual_dip: hourly(application.usual_dip, dipOf(application, seen)),
