@@ -5,8 +5,8 @@ import type { LoginServer } from '../../support/logins/server.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
 import { checkSeed, startOracle } from '../../support/restore-oracle/check.ts';
 
-/** The odd ones run on PostgreSQL 15. Those after the first 16 have each found a fault. */
-const SEEDS = [...Array.from({ length: 16 }, (_, index) => 101 + index), 7, 10, 17, 119, 128, 145, 146, 1004];
+/** The odd ones run on PostgreSQL 15. Those after the first 15 have each found a fault. */
+const SEEDS = [...Array.from({ length: 15 }, (_, index) => 101 + index), 7, 10, 17, 119, 128, 145, 146, 1004, 1013];
 
 describeVersions([15, 18], 'on PostgreSQL %i', (version) => {
   const cleanUps: (() => void | Promise<void>)[] = [];

@@ -49,11 +49,14 @@ function inRounds({ entries, substitute }: Load, repair: PathRepair): readonly E
   /** The first round in which an entry exists, and the first in which it has its search paths too. */
   const placed = new Map<string, { exists: number; isRepaired: number }>();
   for (const entry of entries.filter((each) => each.section === 'pre-data' && !isLate(each))) {
-    const needed = [...entry.needs, ...namedBy(entry).map(({ id }) => id)].flatMap((id) => placed.get(id) ?? []);
+    const named = namedBy(entry);
+    const needed = [...entry.needs, ...named.map(({ id }) => id)].flatMap((id) => placed.get(id) ?? []);
     const latest = (key: 'exists' | 'isRepaired'): number => needed.reduce((max, it) => Math.max(max, it[key]), 0);
     const round = latest(entry.type === 'TABLE' && EVALUATES.test(entry.sql) ? 'isRepaired' : 'exists');
     const exists = substitute?.concerns(entry) === true ? round + 1 : round;
-    const isRepaired = Math.max(exists, latest('isRepaired'), repair.concerns(entry) ? round + 1 : 0);
+    // pg_dump may put a function after one that calls it, and even after a table that looks into the caller.
+    const callsLater = named.some((it) => it !== entry && it.type === 'FUNCTION' && !placed.has(it.id));
+    const isRepaired = Math.max(exists, latest('isRepaired'), callsLater || repair.concerns(entry) ? round + 1 : 0);
     placed.set(entry.id, { exists, isRepaired });
     (rounds[round] ??= []).push(entry);
   }
