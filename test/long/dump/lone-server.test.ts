@@ -128,6 +128,20 @@ test('a trigger in an SQL_ASCII database keeps the bytes that are not UTF-8', as
   expect(await server.sql(definition, 'copy')).toBe(await server.sql(definition, 'legacy'));
 });
 
+test('a table keeps its unvalidated check if its schema has lost its owner', async () => {
+  const server = await LoneServer.start();
+  await server.sql(`create role gone; create schema sales authorization gone; create table sales.orders as select 0 as id;
+    alter table sales.orders add constraint positive check (id > 0) not valid`);
+  const file = `${server.dir}/shop.dump`;
+  await server.run('pg_dump', '-Fc', '-f', file);
+  await server.sql('drop table sales.orders; alter role gone rename to other');
+  const request = { file, database: 'postgres', table: 'sales.orders', as: 'sales.orders' };
+
+  await restoreDump(server.dumpContext(server.dir), request, TASK);
+
+  await expect(server.sql('insert into sales.orders values (0)')).rejects.toThrow('positive');
+});
+
 test("a dump with the lookup function of Kornak 0.3 is restored, with or without PgBouncer's role", async () => {
   const server = await LoneServer.start();
   await server.sql('create database shop');

@@ -89,17 +89,12 @@ async function loadDefinitions(job: Job, chosen: TableEntries): Promise<() => Pr
     await keepingTriggerStates(job, () =>
       restoreEntries(load, inLevels(load.entries, rows).flat(), '--data-only', '--disable-triggers'),
     );
-    // Another table's entry can have failed, and so can a parent's check that needs it.
-    await restoreEntries(
-      load,
-      except(
-        afterRows,
-        withDependents(
-          load.entries,
-          definitions.filter(({ id }) => failures.has(id)),
-        ),
-      ),
+    // Another table's entry can have failed, and so can a parent's check that needs it. The table's own checks must succeed.
+    const blocked = withDependents(
+      load.entries,
+      definitions.filter(({ id }) => failures.has(id)),
     );
+    await restoreEntries(load, except(afterRows, except(blocked, required)));
   };
 }
 
