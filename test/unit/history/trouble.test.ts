@@ -203,6 +203,14 @@ test('heavy statements that let requests through in bursts are trouble, also if 
   expect(states).toBe('......!');
 });
 
+test('trouble from sleeping sessions begins when the work stopped, so that it is compared with the time before', async () => {
+  const cluster = await usedTo(CALM, 3 * MINUTE);
+  await cluster.run(1, { queries: shop(200), counts: { client_ms: 5e4 } });
+  const sinceMs = cluster.at;
+  await cluster.run(2 * MINUTE, { ...IDLE, counts: { client_ms: 1e5 } });
+  expect(cluster.watch.trouble?.since_ms).toBe(sinceMs);
+});
+
 test('a few errors do not make trouble of a report that runs while the traffic falls', async () => {
   const cluster = await usedTo(CALM, 3 * MINUTE);
   await cluster.run(1, { ...CALM, errors: { schema: 200 } });

@@ -1,5 +1,5 @@
 // Decides when the applications' trouble begins and ends, and which slices to learn from.
-import { DAY_MS, MINUTE_MS } from '../tiers.ts';
+import { DAY_MS, MINUTE_MS, SLICE_MS } from '../tiers.ts';
 import { meanReading, type Reading } from './reading.ts';
 import { paceOf, type Symptom, symptomIn, TO_BEGIN, TO_LAST, WHILE_YOUNG, worksBesideSleepers } from './symptom.ts';
 import { learned, NOTHING_USUAL, type Usual } from './usual.ts';
@@ -13,6 +13,8 @@ export interface Judgement {
   /** The last slices, oldest first. */
   readonly window: readonly Readonly<{
     at: number;
+    /** When trouble that shows in this slice began. Sleeping sessions are taken for polling ones at first. */
+    beganMs: number;
     reading: Reading;
     wasCounted: boolean;
     isBad: boolean;
@@ -37,9 +39,17 @@ export function judged(before: Judgement, at: number, recorded: Reading): Judgem
   const { usual, sinceMs } = before;
   const limits = limitsAfter(before);
   const own = symptomIn(reading, usual, limits);
+  const beganMs = at - pollingMs(reading, before);
   const window = [
     ...before.window.filter((it) => Math.abs(at - it.at) < WINDOW.spanMaxMs),
-    { at, reading, wasCounted: recorded.hasCalls, isBad: own !== undefined, isWaiting: own?.isWaiting === true },
+    {
+      at,
+      beganMs,
+      reading,
+      wasCounted: recorded.hasCalls,
+      isBad: own !== undefined,
+      isWaiting: own?.isWaiting === true,
+    },
   ].slice(-WINDOW.slices);
   const now = { ...before, window };
   if (sinceMs === undefined) return withoutTrouble(now, limits);
@@ -74,6 +84,10 @@ function withPolling(reading: Reading, { window, usual }: Judgement): Reading {
   return { ...reading, isPolling: recent.some((it) => worksBesideSleepers(it, usual)) };
 }
 
+function pollingMs({ isPolling }: Reading, { window }: Judgement): number {
+  return isPolling === false && window.at(-1)?.reading.isPolling === true ? POLL_SLICES * SLICE_MS : 0;
+}
+
 function minuteOf({ window }: Judgement): Reading {
   return meanReading(window.map(({ reading }) => reading));
 }
@@ -83,7 +97,7 @@ function withoutTrouble(now: Judgement, limits: typeof TO_BEGIN): Judgement {
   const bad = window.filter(({ isBad }) => isBad);
   const hasLasted = isDecided(now) && bad.length >= WINDOW.bad && bad[0] === window[0] && bad.at(-1) === window.at(-1);
   const symptom = hasLasted ? symptomIn(minuteOf(now), usual, limits) : undefined;
-  if (symptom !== undefined) return { ...now, sinceMs: bad[0]?.at, symptom };
+  if (symptom !== undefined) return { ...now, sinceMs: bad[0]?.beganMs, symptom };
   // The slices beside a bad one may have a part of the trouble.
   const calm = window.slice(-3).some(({ isBad }) => isBad) ? undefined : window.at(-2);
   return calm === undefined ? now : { usual: learned(usual, calm.reading), window };
