@@ -14,7 +14,7 @@ export function awaitsManualFailover(data: MemberData | undefined): boolean {
   return hasLostFiles(data) || data?.kornak?.wal?.state === 'lost';
 }
 
-/** Undefined if a primary is running, if etcd is unreachable, or if no member that answered has data. */
+/** Undefined if an intact primary is running, if etcd is unreachable, or if no member that answered has data. */
 export function recoveryAdvice(
   { winner, fallback, tagged }: RecoveryPlan,
   all: readonly RecoveryFacts[],
@@ -26,6 +26,7 @@ export function recoveryAdvice(
   if (chosen === undefined)
     return tagged && view.leader === undefined ? { kind: 'untag', member: tagged.name } : undefined;
   const { name: member, server } = chosen;
+  if (server === 'primary' && tagged !== undefined) return { kind: 'untag', member: tagged.name };
   const isStopped = server === 'down' && !awaitsManualFailover(view.members.find(({ name }) => name === member)?.data);
   if (isStopped || server === 'starting') return { kind: 'start', member };
   return view.leader === undefined ? { kind: 'promote', member } : undefined;

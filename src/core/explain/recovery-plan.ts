@@ -48,14 +48,22 @@ type Candidate = RecoveryFacts & { readonly position: WalPosition };
 /** Finds the safe winner among the members that answered. Without etcd, only a running primary can be one. */
 export function planRecovery(all: readonly RecoveryFacts[], view: ClusterView | undefined): RecoveryPlan {
   const serving = all.find((each) => each.server === 'primary' && isCurrentPrimary(each, all, view));
-  if (serving !== undefined)
-    return settled(serving.name, `${serving.name} is running as primary, so no recovery is needed`);
   const members = inElectionOrder(candidatesOf(all, view), view);
   const lost = members.filter(({ name }) => hasLostFiles(view?.members.find((each) => each.name === name)?.data));
   const intact = members.filter((each) => !lost.includes(each));
+  if (serving !== undefined) return withPrimary(serving.name, lost, intact);
   const fit = intact.filter(mayLead);
   const plan = fit.length === 0 ? withoutCandidate(intact, lost, view) : withCandidates(fit, view);
   return { ...plan, why: [plan.why, ...lost.map(({ name }) => `${name} has lost files`)].join('; ') };
+}
+
+/** A primary that has lost files keeps running only while no member may replace it. */
+function withPrimary(primary: string, lost: readonly Candidate[], intact: readonly Candidate[]): RecoveryPlan {
+  if (!lost.some(({ name }) => name === primary))
+    return settled(primary, `${primary} is running as primary, so no recovery is needed`);
+  const tagged = intact.some((each) => mayLead(each)) ? undefined : intact[0];
+  const plan = settled(primary, `${primary} is running as primary, but has lost files`);
+  return { ...plan, tagged: tagged && { name: tagged.name, price: undefined } };
 }
 
 function mayLead({ neverLeader }: Candidate): boolean {

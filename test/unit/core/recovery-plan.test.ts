@@ -160,6 +160,15 @@ describe('the advice', () => {
     expect(recoveryAdvice(plan, behind, { ...cluster, leader: leaderKey('a') })).toBeUndefined();
   });
 
+  test('names that tag too while the primary still runs without its files', () => {
+    const all = [facts('a', 1000, { server: 'primary' }), tagged];
+    const adviceWith = (members: (typeof lost)[]) => {
+      const cluster = view({ sync: sync(), members, leader: leaderKey('a') });
+      return recoveryAdvice(planRecovery(all, cluster), all, cluster);
+    };
+    expect([adviceWith([lost]), adviceWith([member('a')])]).toEqual([{ kind: 'untag', member: 'b' }, undefined]);
+  });
+
   test('never calls a member that has lost files safe, but offers it as the last resort', () => {
     expect(advised([stopped])).toEqual({ winner: undefined, kind: 'promote', member: 'a' });
   });
