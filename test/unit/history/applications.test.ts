@@ -182,3 +182,10 @@ test('an application is seen with short sessions, without pg_stat_statements, an
 test('a dump does not hide an application with short sessions', () => {
   expect(workWith({ [SHOP]: 7 }, ['shop', 'shop', true]).work).toEqual({ [SHOP]: 7 });
 });
+
+test("one visit after a long pause does not make a forgotten job's refusals a lockout", () => {
+  const [visitor, refused] = [{ [SHOP]: 2 }, { [SHOP]: 1 }];
+  const job = (minutes: number): Step[] => times(minutes, [5 / 6, {}], [1 / 6, {}, refused]);
+  const site = times(30, [0.5, visitor], [3.5, {}]);
+  expect(states(...site, [HOUR, {}], ...job(2 * HOUR), [0.5, visitor], [10, {}, refused])).not.toContain('L');
+});

@@ -22,6 +22,7 @@ import { hasSuccessor, isHabit } from './pauses.ts';
 import { movingAverage } from './usual.ts';
 
 const AGE_MIN = 3;
+const RETURN_MIN = 2 * MINUTE;
 /** Refusals are unusual when they have grown by this factor. */
 const FACTOR = 3;
 /** It has stopped, although few slices are usually `idle`. With the judge's minute, a `pause` is longer than a deploy's. */
@@ -45,7 +46,7 @@ export function lockouts(all: Applications, seen: Observation): Series {
 export function lockoutOf(application: Application, all: Applications, seen: Observation): Series {
   if (!hasRefusals(seen) || !isActive(application) || hasSuccessor(application, all, AGE_MIN)) return NONE;
   const { key, usual_idle: usualIdle, peak_refusals: peak, pause } = application;
-  const hasStopped = isIdle(application, seen) && usualIdle <= STOPPED.idle;
+  const hasStopped = isIdle(application, seen) && usualIdle <= STOPPED.idle && !hasJustReturned(application);
   const named = refusalsFor(key, seen.refusals, false);
   const refused = total(named) / SLICE_S;
   if (refused > FACTOR * peak && (hasStopped || explainsDip(application, seen, refused))) return named;
@@ -99,6 +100,11 @@ export function nextRefusals(application: Application, seen: Observation): Parti
     usual_by_reason: usualByReason,
     peak_refusals: movingAverage(named > peak ? MINUTE : DAY)(peak, named),
   };
+}
+
+/** Its averages started again after a long pause. One visitor would make them say that it is never idle. */
+function hasJustReturned({ age, worked, pause }: Application): boolean {
+  return worked > age && age - (pause?.length ?? 0) < RETURN_MIN;
 }
 
 function hasRefusals({ refusals }: Observation): boolean {
