@@ -97,6 +97,7 @@ test('a former primary without checksums is cloned after a failover, but not aft
   const { leader, replica } = await startPair(cluster);
   await leader.sql('create table orders as select generate_series(1, 50000) as id');
   await leader.sql('vacuum freeze');
+  await cluster.synchronous();
   await stop(leader);
   await cluster.primary(60_000, leader);
   await asPostgres(join(binDirCandidates()[0] ?? '', 'pg_checksums'), '--disable', '--no-sync', leader.dataDir);
