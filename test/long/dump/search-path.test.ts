@@ -128,3 +128,38 @@ test("a superuser's materialized view is filled without what another role has pu
   expect(await server.sql('table mine', 'copy')).toBe('app');
   expect(await server.sql(FIXED, 'copy')).toBe('null');
 });
+
+test('a call is followed through a function with an SQL-standard body, which needs no path itself', async () => {
+  const { server, as, dump, restore } = await startWithDatabase(15);
+  await as(
+    'app',
+    'shop',
+    `create extension citext;
+    create function compares(text) returns bool immutable language sql as $$select $1::public.citext = 'A'$$;
+    create function standard(text) returns bool immutable return compares($1);
+    create function caller(text) returns bool immutable language plpgsql as 'begin return public.standard($1); end';
+    create table items as select 'a' as label; create index on items (caller(label));
+    create function indexed(text) returns bool immutable return caller($1); create index on items (indexed(label))`,
+  );
+  await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
+  expect(await server.sql(FIXED, 'copy')).toBe('caller');
+});
+
+test('a materialized view can be refreshed although the planner looks into the checks of the partitions that it reads', async () => {
+  const { server, as, dump, restore } = await startWithDatabase(18);
+  await as(
+    'app',
+    'shop',
+    `create function positive(int) returns bool immutable language sql as 'select $1 > 0';
+    create function planned(int) returns bool immutable language sql as 'select positive($1)';
+    create function unread(int) returns bool immutable language sql as 'select positive($1)';
+    create table items (id int) partition by range (id); create table others (id int check (unread(id)));
+    create table part partition of items default; insert into items values (2);
+    create view listed as table items; create materialized view large as select id from listed where id > 1;
+    alter table part add check (planned(id))`,
+  );
+  await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
+  await server.sql('refresh materialized view large', 'copy');
+  expect(await server.sql('select id as value from large', 'copy')).toBe('2');
+  expect(await server.sql(FIXED, 'copy')).toBe('planned');
+});

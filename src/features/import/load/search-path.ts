@@ -26,6 +26,8 @@ export interface Evaluation {
 
 interface Routine extends SourceObject, Body {
   readonly isImmutable: boolean;
+  /** Whether it has an SQL-standard body, whose names are resolved already. The catalog knows what it calls. */
+  readonly isBound: boolean;
   readonly extension: string | null;
 }
 
@@ -33,8 +35,13 @@ export const RESTRICTS_REFRESH_SINCE = 17;
 const ROUTINES_PER_COMMIT = 200;
 const UNKNOWN_OBJECT = { yields: [], requires: null, isHidden: false, refusesNumbers: false };
 
+/** Stands in for the text of an SQL-standard body, so that a call can be followed through it. */
+const BOUND_NAMES = `select coalesce(string_agg(identity, ' '), '') from pg_depend, pg_identify_object(refclassid, refobjid, 0) named
+  where (classid, objid) = (p.tableoid, p.oid) and named.schema is not null`;
+
 /** Before its version 1.2, earthdistance has the same need, and is mostly used in indexes. */
-const ROUTINES = `select p.tableoid || ' ' || p.oid as id, p.oid::regprocedure::text as name, nspname as schema, prosrc as body,
+const ROUTINES = `select p.tableoid || ' ' || p.oid as id, p.oid::regprocedure::text as name, nspname as schema,
+    prosrc = '' as "isBound", case prosrc when '' then (${BOUND_NAMES}) else prosrc end as body,
     lanname = 'sql' as "isSql", coalesce(proargnames, '{}') as parameters,
     array(select t.oid::text from pg_type t where t.oid = any(coalesce(proallargtypes, proargtypes) || prorettype)) as types,
     exists (select from pg_type t where t.oid = any(proargtypes) and typtype = 'p') as "isPolymorphic",
@@ -47,11 +54,18 @@ const ROUTINES = `select p.tableoid || ' ' || p.oid as id, p.oid::regprocedure::
 
 /**
  * What indexes, partition keys and statistics call, with $1 also materialized views, and with $2 generated columns and checks. An
- * index accepts a function that is not immutable only by inlining it, which a fixed path would prevent.
+ * index accepts a function that is not immutable only by inlining it, which a fixed path would prevent. To skip
+ * partitions or the branches of a union, the planner also looks into the checks of the tables that a view reads.
  */
-const EVALUATED = `with recursive used(classid, objid) as (
+const EVALUATED = `with recursive viewed(id) as (
+    select oid from pg_class where relkind = 'm' and $1
+    union select more.* from viewed v, lateral (
+      select refobjid from pg_rewrite r join pg_depend on (classid, objid) = (r.tableoid, r.oid)
+        where ev_class = v.id and ev_type = '1' and refclassid = 'pg_class'::regclass
+      union all select inhrelid from pg_inherits where inhparent = v.id) more),
+  used(classid, objid) as (
     select tableoid, oid from pg_class where oid >= 16384 and (relkind in ('p', 'i', 'I') or relkind = 'm' and $1 or relkind = 'r' and $2)
-    union select tableoid, oid from pg_constraint where contype = 'c' and $2
+    union select tableoid, oid from pg_constraint where contype = 'c' and ($2 or conrelid in (select id from viewed))
     union select tableoid, oid from pg_statistic_ext
     union select d.tableoid, d.oid from pg_attrdef d join pg_attribute on (attrelid, attnum) = (adrelid, adnum) where attgenerated <> '' and $2
     union select more.* from used u, lateral (
@@ -118,7 +132,7 @@ async function needingPath(
   const doubtful = await selectRows<Pick<Named, 'schema' | 'name'>>(query, DOUBTFUL);
   const pathFor = pathFinder({ routines, names, links, doubtful }, searchPath);
   return candidates.flatMap((routine) => {
-    const path = pathFor(routine);
+    const path = routine.isBound ? undefined : pathFor(routine);
     return path === undefined ? [] : { id: routine.id, name: routine.name, path: [...path, 'pg_temp'].join(', ') };
   });
 }
