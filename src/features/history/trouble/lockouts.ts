@@ -45,8 +45,8 @@ export function lockouts(all: Applications, seen: Observation): Series {
 /** Refusals that may be a scanner's or a forgotten job's count only after a longer pause. */
 export function lockoutOf(application: Application, all: Applications, seen: Observation): Series {
   if (!hasRefusals(seen) || !isActive(application) || hasSuccessor(application, all, AGE_MIN)) return NONE;
-  const { key, usual_idle: usualIdle, peak_refusals: peak, pause } = application;
-  const hasStopped = isIdle(application, seen) && usualIdle <= STOPPED.idle && !hasJustReturned(application);
+  const { key, peak_refusals: peak, pause } = application;
+  const hasStopped = isIdle(application, seen) && isRarelyIdle(application);
   const named = refusalsFor(key, seen.refusals, false);
   const refused = total(named) / SLICE_S;
   if (refused > FACTOR * peak && (hasStopped || explainsDip(application, seen, refused))) return named;
@@ -102,9 +102,10 @@ export function nextRefusals(application: Application, seen: Observation): Parti
   };
 }
 
-/** Its averages started again after a long pause. One visitor would make them say that it is never idle. */
-function hasJustReturned({ age, worked, pause }: Application): boolean {
-  return worked > age && age - (pause?.length ?? 0) < RETURN_MIN;
+/** Its averages start again after a long pause, and one visitor would then make them say that it is never idle. */
+function isRarelyIdle({ age, worked, pause, usual_idle: usualIdle }: Application): boolean {
+  const hasJustReturned = worked > age && age - (pause?.length ?? 0) < RETURN_MIN;
+  return usualIdle <= STOPPED.idle && !hasJustReturned;
 }
 
 function hasRefusals({ refusals }: Observation): boolean {
