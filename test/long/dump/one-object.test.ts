@@ -135,4 +135,39 @@ describeVersions([13, 18], 'on PostgreSQL %i', (version) => {
       (select count(*) from damaged), (select count(*) from pg_index where not indisvalid)) as value from pg_statistic_ext where stxname = 'spread_restored'`;
     expect(await server.sql(comments, 'shop')).toBe('daily related 1 0');
   });
+
+  test('a partition that has partitions of its own returns with valid keys', async () => {
+    const { server, as, restore } = await start(
+      version,
+      `create table orders (id int primary key, day int, unique (id, day)) partition by range (id); create index on orders (day);
+      create table early partition of orders for values from (0) to (10) partition by list (id);
+      create table few partition of early default; insert into orders values (1, 1)`,
+    );
+    const indexes = `select count(*) filter (where indisvalid) || ' of ' || count(*) as value from pg_index
+      where indrelid in (select relid from pg_partition_tree('orders') union select relid from pg_partition_tree('copy'))`;
+
+    await restore({ table: 'early', as: 'copy' });
+    expect(await server.sql(indexes, 'shop')).toBe('15 of 15');
+
+    await as('app', 'shop', 'drop table early');
+    await restore({ table: 'early', as: 'early' });
+    expect(await server.sql(indexes, 'shop')).toBe('15 of 15');
+    expect(await server.sql('select count(*) as value from orders', 'shop')).toBe('1');
+  });
+
+  // Statistics on expressions exist from version 14 on.
+  if (version >= 14)
+    test('a table returns with statistics whose function calls another one', async () => {
+      const { server, as, restore } = await start(
+        version,
+        `create function folded(text) returns text immutable language sql as 'select lower($1)';
+        create function sort_key(text) returns text immutable language sql as 'select public.folded($1)';
+        create table people (id int, name text); insert into people values (1, 'A');
+        create statistics spread on id, sort_key(name) from people`,
+      );
+      await as('app', 'shop', 'drop table people');
+
+      expect((await restore({ table: 'people', as: 'people' })).rows).toBe(1);
+      expect(await server.sql('select stxname as value from pg_statistic_ext', 'shop')).toBe('spread');
+    });
 });

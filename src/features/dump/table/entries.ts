@@ -25,7 +25,8 @@ const NAMED_AFTER_TABLE = /^(DEFAULT|((CHECK|FK) )?CONSTRAINT|TRIGGER|RULE|POLIC
 const ADDITION = /^(TABLE DATA|INDEX|SEQUENCE|STATISTICS|COMMENT|ACL|SECURITY LABEL) /;
 /** What would tie a copy to live tables, or clash with the original by name. */
 const TIE = /^(FK CONSTRAINT|TRIGGER|RULE|STATISTICS)$/;
-const EVALUATED = /^(TABLE|INDEX|(CHECK )?CONSTRAINT)$/;
+/** Planning any query on a table, even a count of its rows, looks into the functions of its statistics. */
+const EVALUATED = /^(TABLE|INDEX|STATISTICS|(CHECK )?CONSTRAINT)$/;
 /** A column of such a type can name any object, which must then exist. */
 const OBJECT_COLUMN = / reg(class|type|proc|oper|namespace|config|dictionary|collation)/;
 
@@ -63,8 +64,10 @@ export function belongingTo(entries: Entries, tables: Entries): Entries {
     NAMED_AFTER_TABLE.test(entry.type) ? isOfTable(entry) : entry.type === 'TABLE ATTACH' || ADDITION.test(entry.text),
   );
   // If the table is a partition itself, its indexes join those of its parent when it is attached.
-  const outer = new Set(except(entries, all).flatMap(({ id, type }) => (/^(INDEX|CONSTRAINT)$/.test(type) ? id : [])));
-  return all.filter(({ type, needs }) => type !== 'INDEX ATTACH' || !needs.some((id) => outer.has(id)));
+  // An entry that joins two indexes needs both of their tables. It may also need the constraints of any table above them.
+  return all.filter(
+    ({ type, needs }) => type !== 'INDEX ATTACH' || new Set(needs.filter((id) => byId.has(id))).size > 1,
+  );
 }
 
 export function tableEntries(entries: Entries, root: ArchiveEntry, isRenamed: boolean): TableEntries {
@@ -93,7 +96,7 @@ export function tableEntries(entries: Entries, root: ArchiveEntry, isRenamed: bo
     notes,
     evaluated: withNeeded(
       entries,
-      [...own, ...ofReferencedTables(entries, own)].filter(({ type }) => EVALUATED.test(type) || type === 'STATISTICS'),
+      [...own, ...ofReferencedTables(entries, own)].filter(({ type }) => EVALUATED.test(type)),
     ),
   };
 }
