@@ -144,6 +144,12 @@ test.each<[string, Load, Load, RegExp]>([
     { queries: shop(2e4, 0.1), errors: { range: 50 }, counts: { rollbacks: 9_000 } },
     /^900 requests/,
   ],
+  [
+    'the same beside many usual constraint errors',
+    { queries: shop(2e4, 0.1), errors: { constraint: 100 } },
+    { queries: shop(2e4, 0.1).slice(1), errors: { schema: 300 }, counts: { rollbacks: 2e4, transactions: 6e4 } },
+    /^\d,?\d{3} requests a second fail/,
+  ],
 ])('%s is trouble after a minute, and for as long as it lasts', async (_, usual, load, symptom) => {
   const cluster = await usedTo(usual);
   const sinceMs = cluster.at;

@@ -43,8 +43,7 @@ export interface Symptom extends Omit<Signs, 'messages'> {
 export function symptomIn(reading: Reading, usual: Usual, limits: Limits): Symptom | undefined {
   const pace = paceOf(reading, usual);
   const isStalled = pace <= limits.pace;
-  const countsRoutineKinds = isStalled || hasFailingStatement(reading, usual);
-  const errorsPerS = failedPerS(reading, usual, limits, countsRoutineKinds);
+  const { errorsPerS, countsRoutineKinds } = failuresIn(reading, usual, limits, isStalled);
   const failed = errorsPerS + total(reading.lockouts);
   const isJobsQueue = !isStalled && jobSessions(reading, usual) > total(reading.sessions) / 2;
   const waiting = Math.max(
@@ -64,6 +63,17 @@ export function symptomIn(reading: Reading, usual: Usual, limits: Limits): Sympt
     refusals: reading.lockouts,
     isWaiting: waiting > limits.requests,
   };
+}
+
+/** The routine kinds count only if the regular work suffers. The faults also count by themselves, because many routine errors would hide their growth. */
+function failuresIn(
+  reading: Reading,
+  usual: Usual,
+  limits: Limits,
+  isStalled: boolean,
+): { errorsPerS: number; countsRoutineKinds: boolean } {
+  const all = isStalled || hasFailingStatement(reading, usual) ? failedPerS(reading, usual, limits, 'errors') : 0;
+  return { errorsPerS: all || failedPerS(reading, usual, limits, 'faults'), countsRoutineKinds: all > 0 };
 }
 
 /** The routine kinds or the others, whichever have grown more. */
@@ -96,8 +106,7 @@ function hasFailingStatement(reading: Reading, usual: Usual): boolean {
   return Math.min(figures.rollbacks, sum(stopped.map((it) => it.recent_calls))) >= figures.errors / 2;
 }
 
-function failedPerS({ figures }: Reading, { daily }: Usual, limits: Limits, countsRoutineKinds: boolean): number {
-  const kind = countsRoutineKinds ? 'errors' : 'faults';
+function failedPerS({ figures }: Reading, { daily }: Usual, limits: Limits, kind: 'errors' | 'faults'): number {
   const expected = (name: typeof kind | 'rollbacks'): number =>
     Math.max(daily[name], figures.transactions * ratio(daily[name], daily.transactions));
   if (figures[kind] < Math.max(limits.errorsPerS, limits.factor * expected(kind))) return 0;
