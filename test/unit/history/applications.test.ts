@@ -100,6 +100,11 @@ test.each([UNKNOWN_USER, NO_NAME])('refusals without a user count once the work 
   expect(states([1, BUSY], [3 * HOUR, {}, { [key]: 200 }], [1, BUSY])).toMatch(/^\.{10}L+\.{6}$/);
 });
 
+test.each([UNKNOWN_USER, NO_NAME])('refusals without a user count only if they begin with the stop (%#)', (key) => {
+  expect(states([HOUR, BUSY], [2, {}], [10, {}, { [key]: 15 }])).toMatch(/L{60}$/);
+  expect(states([HOUR, BUSY], [20, {}], [10, {}, { [key]: 15 }])).toMatch(/^\.+S+$/);
+});
+
 test.each<[string, ...Step[]]>([
   ['a migration that has finished', [HOUR, BUSY], [3, { ...BUSY, [JOB]: 500 }], [HOUR, BUSY, { [UNKNOWN_USER]: 1 }]],
   [

@@ -18,7 +18,7 @@ import {
   type Observation,
   WORK_PER_S_MIN,
 } from './application.ts';
-import { hasSuccessor, isHabit } from './pauses.ts';
+import { beganWithoutRefusals, hasSuccessor, isHabit } from './pauses.ts';
 import { movingAverage } from './usual.ts';
 
 const AGE_MIN = 3;
@@ -57,7 +57,9 @@ export function lockoutOf(application: Application, all: Applications, seen: Obs
 export function suspectRefusals(application: Application, all: Applications, seen: Observation): Series {
   const { key, usual_by_reason: usualByReason, pause, stops } = application;
   if (!hasRefusals(seen) || key in seen.work || !isActive(application) || (pause && isHabit(pause, stops))) return NONE;
-  const refusals = ownRefusals(application, all, seen);
+  // Only their timing connects refusals without a user to the stop. Later ones may be a scanner's.
+  const needsName = pause !== undefined && beganWithoutRefusals(pause);
+  const refusals = needsName ? refusalsFor(key, seen.refusals, false) : ownRefusals(application, all, seen);
   const counts = byReason(refusals);
   const isUnusual = (reason: string): boolean => {
     // Rare refusals also vary by chance, by about the square root of their number.

@@ -40,6 +40,11 @@ export function isHabit({ since_ms: sinceMs, length }: Pause, stops: Application
   });
 }
 
+/** It stopped some minutes ago, and no unusual refusal has followed. */
+export function beganWithoutRefusals({ length, refusal }: Pause): boolean {
+  return refusal === undefined && length >= FINISHED.withoutRefusals;
+}
+
 export function isRegular({ regularity }: Application, { observed }: Applications): boolean {
   return regularity >= Math.min(REGULAR.max, Math.max(REGULAR.min, observed / 2));
 }
