@@ -65,6 +65,11 @@ test.each([
   expect((await warnings(events, every)).states).toBe(states);
 });
 
+test('a login that is refused in a burst every hour gets one warning', async () => {
+  const hour = 'rrr'.padEnd(60);
+  expect((await warnings(`ooooo${hour.repeat(3)}${' '.repeat(120)}`, MINUTE)).states).toMatch(/^\.+!+\.+$/);
+});
+
 test('the warning has the statement, the error and the remedy', async () => {
   expect((await warnings('Oxxx', MINUTE)).breakages).toMatchObject([
     { query: 'order', failures: 3, cause: expect.stringContaining('denied for table orders'), hint: /GRANT/ },

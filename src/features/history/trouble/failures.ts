@@ -51,8 +51,8 @@ const FAULT = { successes: 5, spanMs: 0, runs: 5 };
 const ROUTINE = { successes: 20, spanMs: MINUTE_MS, runs: 1 };
 /** A usual error needs a run of `count`, which is also `factor` times its longest. */
 const USUAL = { count: 20, factor: 10 };
-/** A report ends when `gaps` attempts in a row have not been made, within these bounds. */
-const ABANDONED = { gaps: 10, minMs: 10 * MINUTE_MS, maxMs: 25 * HOUR_MS };
+/** A report ends when `gaps` attempts in a row have not been made, within these bounds. A login's outlasts the pause of an hourly job. */
+const ABANDONED = { gaps: 10, minMs: 10 * MINUTE_MS, loginMinMs: 70 * MINUTE_MS, maxMs: 25 * HOUR_MS };
 const NEWCOMER = { successes: 0, last_ms: 0, runs: 0, longest_run: 0 };
 const KEPT = { count: 30, ms: 8 * DAY_MS };
 
@@ -146,8 +146,9 @@ function judged(failure: Failure, applications: Applications, seen: Observation)
   return isReported === run.is_reported ? failure : { ...failure, run: { ...run, is_reported: isReported } };
 }
 
-function isLasting({ last_ms: lastMs }: Failure, { since_ms: sinceMs, count }: Run, at: number): boolean {
-  const quietMs = Math.min(ABANDONED.maxMs, Math.max(ABANDONED.minMs, (ABANDONED.gaps * (lastMs - sinceMs)) / count));
+function isLasting({ kind, last_ms: lastMs }: Failure, { since_ms: sinceMs, count }: Run, at: number): boolean {
+  const minMs = kind === LOGIN ? ABANDONED.loginMinMs : ABANDONED.minMs;
+  const quietMs = Math.min(ABANDONED.maxMs, Math.max(minMs, (ABANDONED.gaps * (lastMs - sinceMs)) / count));
   return count >= RUN.count && at + SLICE_MS - sinceMs >= RUN.lengthMs && at - lastMs <= quietMs;
 }
 
