@@ -105,6 +105,11 @@ test.each([UNKNOWN_USER, NO_NAME])('refusals without a user count only if they b
   expect(states([HOUR, BUSY], [20, {}], [10, {}, { [key]: 15 }])).toMatch(/^\.+S+$/);
 });
 
+test('an hourly job that has just begun does not hide a lockout', () => {
+  const hours = times(5, [20, { ...BUSY, [JOB]: 30 }], [40, BUSY]);
+  expect(states(...hours, [5, { ...BUSY, [JOB]: 30 }], [3, { [JOB]: 30 }, { [SHOP]: 50 }])).toMatch(/L{18}$/);
+});
+
 test.each<[string, ...Step[]]>([
   ['a migration that has finished', [HOUR, BUSY], [3, { ...BUSY, [JOB]: 500 }], [HOUR, BUSY, { [UNKNOWN_USER]: 1 }]],
   [

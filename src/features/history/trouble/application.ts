@@ -87,6 +87,11 @@ export const AVERAGE = { last: 3, usual: 15 * MINUTE };
 /** Less is a health check or a single long statement. */
 export const WORK_PER_S_MIN = 0.2;
 
+/** For how long it has worked, but at most since it returned after a long pause. */
+export function standingOf({ age, worked }: Application): number {
+  return Math.min(age, worked);
+}
+
 export function isIdle({ key }: Application, { work }: Observation): boolean {
   return (work[key] ?? 0) < WORK_PER_S_MIN;
 }

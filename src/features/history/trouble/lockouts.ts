@@ -16,6 +16,7 @@ import {
   isIdle,
   MINUTE,
   type Observation,
+  standingOf,
   WORK_PER_S_MIN,
 } from './application.ts';
 import { beganWithoutRefusals, hasSuccessor, isHabit } from './pauses.ts';
@@ -128,8 +129,8 @@ function explainsDip(application: Application, seen: Observation, refusedPerS: n
 /** A migration or a short job stops by itself, so refusals without a user are not taken for its own. In a new cluster, all are new. */
 function ownRefusals(application: Application, { list }: Applications, { refusals }: Observation): Series {
   const { key, pause } = application;
-  const standing = ({ age, worked }: Application): number => Math.min(age, worked);
-  const isNew = standing(application) < HOUR && list.some((other) => standing(other) > 2 * standing(application));
+  const standing = standingOf(application);
+  const isNew = standing < HOUR && list.some((other) => standingOf(other) > 2 * standing);
   return refusalsFor(key, refusals, !isNew && pause?.is_finished !== true);
 }
 

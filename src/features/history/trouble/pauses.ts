@@ -10,6 +10,7 @@ import {
   MINUTE,
   type Observation,
   type Pause,
+  standingOf,
 } from './application.ts';
 
 /** Traffic that has faded below this pauses by chance. */
@@ -107,13 +108,13 @@ function newPause(application: Application, all: Applications, at: number): Paus
   };
 }
 
-/** Another user has recently taken over its work in the database, as in a password rotation with two users. */
+/** Another user has recently taken over its work in the database, as in a password rotation with two users. A job that comes and goes has not. */
 export function hasSuccessor({ key, age, pause }: Application, { list }: Applications, streakMin: number): boolean {
   if (pause === undefined) return false;
   const [, database] = detailParts(key);
   const recently = pause.length + Math.min(AVERAGE.usual, (age - pause.length) / 2);
   return list
     .filter((other) => other.key !== key && detailParts(other.key)[1] === database)
-    .filter((other) => other.streak >= streakMin && other.streak <= recently)
+    .filter((other) => other.streak >= streakMin && other.streak <= recently && standingOf(other) < pause.length + HOUR)
     .some((other) => other.last_work >= FULL_PACE.share * pause.work_before);
 }
