@@ -2,8 +2,8 @@
 import { createServer, type ListenOptions, type Server } from 'node:net';
 import { LOOPBACK } from './host.ts';
 
-/** The blocks lie below the kernel's ephemeral port range. */
-const [FIRST_PORT, BLOCKS, BLOCK_SIZE] = [11_000, 200, 100];
+/** The blocks lie below the kernel's ephemeral port range, and below the demo's fixed ports, which are taken without this lock. */
+const [FIRST_PORT, BLOCKS, BLOCK_SIZE] = [11_000, 110, 100];
 const TRIES_MAX = 1_000;
 const reserved: number[] = [];
 

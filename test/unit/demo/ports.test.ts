@@ -2,6 +2,7 @@ import { createServer } from 'node:net';
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { choosePorts, type DemoPorts } from '../../../src/demo/ports.ts';
+import { freePorts } from '../../../src/local/network/ports.ts';
 
 async function occupy(port: number): Promise<void> {
   const server = createServer();
@@ -37,4 +38,9 @@ test('a kept etcd peer port that is in use is an error', async () => {
   await expect(choosePorts({ memberCount: 0, etcdCount: 1, before })).rejects.toMatchObject({
     problem: { code: 'KN9202' },
   });
+});
+
+test('the ports that are reserved for other servers lie below those of any demo', async () => {
+  const firstMarker = 22_300;
+  expect(Math.max(...(await freePorts(900)))).toBeLessThan(firstMarker);
 });
