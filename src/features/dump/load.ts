@@ -21,6 +21,7 @@ import type { Query } from '../feature.ts';
 import { selectRow } from '../query.ts';
 import { dropChecks } from './exclusions/checks.ts';
 import { type Exclusions, exclusionsOf } from './exclusions/choose.ts';
+import { refreshAsReader } from './reader.ts';
 import { usageError } from './request.ts';
 import { viewsIn } from './script.ts';
 import { type CarriedSettings, type DumpedSettings, dumpedSettings, functionPath } from './settings.ts';
@@ -145,13 +146,21 @@ export async function loadArchive(load: Load, dump: OpenDump, settings: CarriedS
   return { views, unfinished, notes: [...pathNotes(fixed), ...settings.notes, ...refused] };
 }
 
-/** Run it once the views have their final owners, and those have their rights. */
-export async function fillViews(here: Query, { settings }: OpenDump, loaded: Loaded): Promise<Outcome> {
-  const unfilled = await refreshViews(here, loaded.views, settings.searchPath.join(', '));
+/** Run it once the views have their final owners, and those have their rights. A superuser's session gives a `reader`: see `refreshAsReader`. */
+export async function fillViews(
+  here: Query,
+  { settings }: OpenDump,
+  loaded: Loaded,
+  reader?: string,
+): Promise<Outcome> {
+  const path = settings.searchPath.join(', ');
+  const first = await refreshViews(here, loaded.views, path);
+  const { unfilled, notes } =
+    reader === undefined ? { unfilled: first, notes: [] } : await refreshAsReader(here, first, path, reader);
   const filtered = ifAny(
     (await here(FILTERED_VIEWS)).map(({ name }) => String(name)),
     (names) =>
       `these materialized views have only the rows that row security shows to their owners in a new session: ${names}`,
   );
-  return { unfinished: [...loaded.unfinished, ...unfilled], notes: [...loaded.notes, ...filtered] };
+  return { unfinished: [...loaded.unfinished, ...unfilled], notes: [...loaded.notes, ...notes, ...filtered] };
 }

@@ -148,7 +148,7 @@ async function completeViews(job: Job, loaded: Loaded): Promise<Outcome> {
   job.task.progress({ phase: 'filling materialized views' });
   const fill = async (query: Query): Promise<Outcome> => {
     await query(`${SESSION}; RESET track_activities`);
-    return fillViews(query, job.dump, { ...loaded, notes: [...notes, ...loaded.notes] });
+    return fillViews(query, job.dump, { ...loaded, notes: [...notes, ...loaded.notes] }, scratch);
   };
   const paths = await asSuperuser(
     job.target,
@@ -230,9 +230,8 @@ function settle(job: Job, parts?: readonly Relation[]): Promise<{ access: Access
 
 /** A dump that was taken with --no-owner and --no-acl gives a database that no application can read. */
 async function ownerNotes(query: Query): Promise<readonly string[]> {
-  const [row] =
-    await query(`SELECT bool_and(rolsuper AND relacl IS NULL) AS closed FROM pg_class c JOIN pg_roles r ON r.oid = relowner
-    WHERE relkind = 'r' AND c.oid >= 16384 AND ${extensionOf('c')} IS NULL`);
+  const [row] = await query(`SELECT bool_and(rolsuper AND coalesce(relacl = acldefault('r', relowner), true)) AS closed
+    FROM pg_class c JOIN pg_roles r ON r.oid = relowner WHERE relkind = 'r' AND c.oid >= 16384 AND ${extensionOf('c')} IS NULL`);
   return row?.['closed'] === true
     ? ['only superusers can use its tables; for an application, restore it with --owner USER']
     : [];

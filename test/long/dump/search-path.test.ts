@@ -1,6 +1,7 @@
 // Which functions keep a search path after a restore, and which path a superuser's session gets.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { LEFTOVERS } from '../../support/imports.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
 import { definitionsOf, startWithDatabase } from '../../support/round-trip.ts';
 
@@ -26,6 +27,11 @@ const INDEXED = [
   ['yes_checked', 'label text', 'select $1::public.verified is null'],
   ['yes_row', 'pair pair', "select ($1).email = 'A@B'"],
   ['yes_similar', 'label text', "select $1 % 'a@b'"],
+  [
+    'yes_query',
+    'label text',
+    "select exists (select ts_stat('select null::tsvector ' || 'from folded(null) where false'))",
+  ],
   ['yes_built', 'id int', 'select (array[id] + 1) is null'],
   ['yes_array', 'numbers int[]', 'select $1 @> array[1]'],
 ] as const;
@@ -127,6 +133,36 @@ test("a superuser's materialized view is filled without what another role has pu
   expect(await server.sql('select total || path as value from totals', 'copy')).toBe('1""');
   expect(await server.sql('table mine', 'copy')).toBe('app');
   expect(await server.sql(FIXED, 'copy')).toBe('null');
+});
+
+describeVersions([13, 15], 'on PostgreSQL %i', (version) => {
+  test("a superuser's materialized view with a query in a string is filled by a role that can only read", async () => {
+    const { server, as, dump, restore } = await startWithDatabase(version);
+    await as(
+      'app',
+      'shop',
+      `create table notes as select to_tsvector('simple', 'red green') as words; alter table notes enable row level security;
+      create function counted(query text) returns bigint language sql as 'select count(*) from pg_catalog.ts_stat(query)';
+      create function powers() returns bool language sql as $$select current_setting('is_superuser')::bool
+        or has_table_privilege('pg_authid', 'select') or has_table_privilege('public.notes', 'insert')$$;
+      revoke execute on function counted from public`,
+    );
+    await server.sql(
+      `create materialized view words as select word, powers() from ts_stat('select words from notes'); grant select on words to app;
+      create materialized view total as select counted('select words from notes');
+      create materialized view chained as select ndoc from words join ts_stat('select words from notes') using (word);
+      create materialized view roles as select count(*) > 0 as value from words, pg_authid`,
+      'shop',
+    );
+    await as('app', 'shop', 'create materialized view mine as select word from words');
+    const { notes } = await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
+    const contents = `select concat_ws(' ', count(*), bool_or(powers), (table total), (select sum(ndoc) from chained),
+      (table roles), (select min(word) from mine)) as value from words`;
+    expect(await server.sql(contents, 'copy')).toBe('2 f 2 2 t green');
+    expect(notes?.join()).toMatch(/can only read has filled them: .*public.chained/);
+    expect(await definitionsOf(server, 'copy')).toEqual(await definitionsOf(server, 'shop'));
+    expect(await server.sql(LEFTOVERS)).toBe('0');
+  });
 });
 
 test('a call is followed through a function with an SQL-standard body, which needs no path itself', async () => {

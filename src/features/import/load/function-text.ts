@@ -45,10 +45,12 @@ const IMPLIED = new Map<string, readonly string[]>([
 function withoutProse(body: string): string {
   if (HARD_TO_SPLIT.test(body)) return body;
   const hasObjectType = /\breg(?!exp)[a-z]+/i.test(body);
+  // A query can be put together from any of the strings.
+  const hasQuery = [...body.matchAll(QUOTED_OR_COMMENT)].some(([, content = '']) => QUERY.test(content));
   return body.replaceAll(QUOTED_OR_COMMENT, (text, content: string | undefined, at: number) => {
     if (content === undefined) return text.startsWith('"') ? text : ' ';
     const isOperand = !hasObjectType && /(?:=|<>|\|\|) ?$/.test(body.slice(Math.max(0, at - 3), at));
-    return QUERY.test(content) || (NAME.test(content) && !isOperand) ? text : "''";
+    return hasQuery || (NAME.test(content) && !isOperand) ? text : "''";
   });
 }
 
