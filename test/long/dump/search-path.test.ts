@@ -165,6 +165,23 @@ describeVersions([13, 15], 'on PostgreSQL %i', (version) => {
   });
 });
 
+test("a superuser's materialized view that no path can fill is reported, and keeps its owner", async () => {
+  const { server, restore } = await startWithDatabase(15);
+  await server.sql(
+    `create table notes as select 'red'::tsvector as words; create table gone as table notes;
+    create materialized view words as select word as value from ts_stat('table notes');
+    create materialized view broken as select word from ts_stat('table gone'); drop table gone`,
+    'shop',
+  );
+  const file = `${server.dir}/shop.sql`;
+  await server.run('pg_dump', '--no-owner', '--no-acl', '--file', file, 'shop');
+  await expect(restore({ file, as: 'copy' })).rejects.toThrow(/broken: relation "gone"[^]*only superusers can use/);
+  expect(await server.sql('table words', 'copy')).toBe('red');
+  const owned = "select count(*) as value from pg_class where relkind = 'm' and relowner = current_user::regrole";
+  expect(await server.sql(owned, 'copy')).toBe('2');
+  expect(await server.sql(LEFTOVERS)).toBe('0');
+});
+
 test('a call is followed through a function with an SQL-standard body, which needs no path itself', async () => {
   const { server, as, dump, restore } = await startWithDatabase(15);
   await as(
