@@ -96,6 +96,19 @@ test.each<[string, Series, Series]>([
 
 const [UNKNOWN_USER, NO_NAME] = ['\tshop\t10.0.0.9\tuser\tpg1', '\t\t10.0.0.9\ttls\tpg1'];
 
+test.each<[string, Series, RegExp]>([
+  ['the same scanner is no lockout', { [NO_NAME]: 10 }, /^[.S]+$/],
+  ['far more refusals are a lockout', { [NO_NAME]: 200 }, /L$/],
+  ['refusals for another reason are a lockout', { [UNKNOWN_USER]: 10 }, /L$/],
+])('when the work stops two days after a harmless scan, %s', (_, refusals, expected) => {
+  const scan: Step = [10, BUSY, { [NO_NAME]: 10 }];
+  expect(states([HOUR, BUSY], scan, [2 * DAY, BUSY], [5, {}, refusals])).toMatch(expected);
+});
+
+test('the first refusals of a bad deploy do not excuse its lockout', () => {
+  expect(states([HOUR, BUSY], [3, BUSY, { [NO_NAME]: 50 }], [5, {}, { [NO_NAME]: 50 }])).toMatch(/L$/);
+});
+
 test.each([UNKNOWN_USER, NO_NAME])('refusals without a user count once the work has stopped for 40 s (%#)', (key) => {
   expect(states([1, BUSY], [3 * HOUR, {}, { [key]: 200 }], [1, BUSY])).toMatch(/^\.{10}L+\.{6}$/);
 });

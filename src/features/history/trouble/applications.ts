@@ -27,6 +27,7 @@ const NEWCOMER = {
   usual_refusals: 0,
   usual_by_reason: {},
   peak_refusals: 0,
+  peak_nameless: {},
   usual_dip: 0,
   usual_idle: 0,
   worked: 0,

@@ -35,6 +35,7 @@ const HARMLESS_DIP = 0.1;
 /** The probability below which a pause is no chance. */
 const OVERDUE = 1e-6;
 const FORGOTTEN_PER_S = 1e-4;
+const PEAK_MEMORY = 7 * DAY;
 const SLICE_S = SLICE_MS / 1_000;
 const NONE: Series = {};
 
@@ -56,7 +57,7 @@ export function lockoutOf(application: Application, all: Applications, seen: Obs
 
 /** Its unusual refusals, if it has stopped at an unusual time. */
 export function suspectRefusals(application: Application, all: Applications, seen: Observation): Series {
-  const { key, usual_by_reason: usualByReason, pause, stops } = application;
+  const { key, usual_by_reason: usualByReason, peak_nameless: peaks, pause, stops } = application;
   if (!hasRefusals(seen) || key in seen.work || !isActive(application) || (pause && isHabit(pause, stops))) return NONE;
   // Only their timing connects refusals without a user to the stop. Later ones may be a scanner's.
   const needsName = pause !== undefined && beganWithoutRefusals(pause);
@@ -64,7 +65,8 @@ export function suspectRefusals(application: Application, all: Applications, see
   const counts = byReason(refusals);
   const isUnusual = (reason: string): boolean => {
     // Rare refusals also vary by chance, by about the square root of their number.
-    const usual = ((usualByReason[reason] ?? 0) + (usualByReason[ANY_REASON] ?? 0)) * SLICE_S;
+    const usual =
+      (Math.max(usualByReason[reason] ?? 0, peaks[reason] ?? 0) + (usualByReason[ANY_REASON] ?? 0)) * SLICE_S;
     return (counts[reason] ?? 0) > FACTOR * (usual + Math.sqrt(usual));
   };
   return Object.fromEntries(Object.entries(refusals).filter(([refusal]) => isUnusual(reasonOf(refusal))));
@@ -102,7 +104,19 @@ export function nextRefusals(application: Application, seen: Observation): Parti
     usual_refusals: total(usualByReason),
     usual_by_reason: usualByReason,
     peak_refusals: movingAverage(named > peak ? MINUTE : DAY)(peak, named),
+    peak_nameless: nextNamelessPeaks(application.peak_nameless, usualByReason, isHarmless ? counts : NONE),
   };
+}
+
+/** A peak rises no faster than the usual rate. Otherwise, the first servers of a bad deploy would excuse the refusals of all. */
+function nextNamelessPeaks(before: Series, usual: Series, harmless: Series): Series {
+  const peaks = Object.keys({ ...before, ...harmless })
+    .filter((reason) => detailParts(reason)[0] === '')
+    .map((reason) => {
+      const rate = Math.min(usual[reason] ?? 0, (harmless[reason] ?? 0) / SLICE_S);
+      return [reason, Math.max(rate, movingAverage(PEAK_MEMORY)(before[reason] ?? 0, 0))] as const;
+    });
+  return Object.fromEntries(peaks.filter(([, rate]) => rate >= FORGOTTEN_PER_S));
 }
 
 /** Its averages start again after a long pause, and one visitor would then make them say that it is never idle. */
