@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -24,6 +24,21 @@ test('the compose file needs no variable, builds the image, and publishes change
   expect(services.flatMap(({ build }) => build?.dockerfile ?? [])).toEqual(['packaging/container/Containerfile']);
   const port = expect.stringMatching(/^127\.0\.0\.1:\$\{\w+:-(\d+)\}:\1$/);
   expect(services.flatMap(({ ports = [] }) => ports)).toEqual([port, port, port]);
+});
+
+test('the entry point runs after a checkout with the defaults of Git for Windows', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'kornak-windows-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  for (const path of ['.gitattributes', 'packaging/container/entrypoint', 'docs/dashboard.png'])
+    cpSync(new URL(`../../${path}`, import.meta.url), join(dir, path));
+  const git = (...args) => execFileSync('git', ['-c', 'core.autocrlf=true', ...args], { cwd: dir, stdio: 'pipe' });
+  git('init');
+  git('add', '.');
+  git('checkout-index', '--all', '--prefix=clone/');
+
+  expect(execFileSync(join(dir, 'clone/packaging/container/entrypoint'), ['echo', 'ok']).toString()).toBe('ok\n');
+  const [before, after] = ['', 'clone'].map((root) => readFileSync(join(dir, root, 'docs/dashboard.png')));
+  expect(after.equals(before)).toBe(true);
 });
 
 test('the passwords are random at first, and then change only if a variable says so', () => {
