@@ -86,6 +86,8 @@ export interface HostFacts {
   /** unattended-upgrades is installed, and has Automatic-Reboot on. */
   readonly rebootsUnattended?: boolean;
   readonly accounts?: Accounts;
+  /** The backup directories of the cluster file that do not exist. */
+  readonly missingRepositories?: readonly string[];
   /** The watchdog devices that belong to postgres. */
   readonly watchdogs?: readonly string[];
   /** The control files and libraries of the file's extensions that exist. */

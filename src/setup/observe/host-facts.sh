@@ -1,9 +1,9 @@
 #!/bin/bash
-# Describes this host, and changes nothing. VERSION may be *, and DATA_DIR and REPOSITORY may be empty.
-# Usage: host-facts.sh CLUSTER VERSION DATA_DIR REPOSITORY 'UNIT...' [EXTENSION_FILE_PATTERN...]
+# Describes this host, and changes nothing. VERSION may be *, and DATA_DIR and the repositories may be empty.
+# Usage: host-facts.sh CLUSTER VERSION DATA_DIR REPOSITORY OTHER_REPOSITORY 'UNIT...' [EXTENSION_FILE_PATTERN...]
 source ../remote/sections.sh
-cluster=$1 version=$2 data_dir=$3 repository=$4 units=$5
-shift 5
+cluster=$1 version=$2 data_dir=$3 repository=$4 other_repository=$5 units=$6
+shift 6
 
 section os
 # shellcheck source=/dev/null
@@ -73,6 +73,11 @@ section repository
 [ -n "$repository" ] && timeout -s KILL 5 stat -Lc %u "$repository" &&
   timeout -s KILL 5 runuser -u postgres -- \
     sh -c 'test "$@"' test -w "$repository/archive" -o ! -e "$repository/archive" -a -w "$repository" && echo writable
+section missingRepositories
+# A share that hangs, or that root may not read, is not missing.
+for dir in "$repository" "$other_repository"; do
+  [[ -n $dir && $(LC_ALL=C timeout -s KILL 5 stat -Lc %u "$dir" 2>&1) = *'No such file'* ]] && echo "$dir"
+done
 
 section services
 echo "$units" | xargs systemctl show --property=Id,ActiveState,UnitFileState

@@ -30,7 +30,8 @@ export function linesOf(text: string): readonly string[] {
 export function factsScript(spec: ClusterSpec): string {
   const { name, postgres } = spec;
   const units = [...Object.values(UNITS), ...Object.values(STOCK_UNITS)].join(' ');
-  const dirs = [postgres.dataDir ?? '', repositoryPaths(spec)[0] ?? ''];
+  const [repository = '', otherRepository = ''] = repositoryPaths(spec);
+  const dirs = [postgres.dataDir ?? '', repository, otherRepository];
   const patterns = spec.extensions.flatMap((each) => extensionFiles(each, '*'));
   return script('observe/host-facts.sh', name, postgres.version ?? '*', ...dirs, units, ...patterns);
 }
@@ -71,6 +72,7 @@ export function parseFacts(output: string): HostFacts {
     watchdogs: lines('watchdogs'),
     extensionFiles: lines('extensionFiles'),
     accounts: parseAccounts(lines),
+    missingRepositories: lines('missingRepositories'),
     hasEtcdData: section('etcdData') !== '',
     parameters: new Map([...pairs('parameters')].map(([parameter, context]) => [parameter.toLowerCase(), context])),
   };

@@ -7,6 +7,7 @@ import { isReady, isServing, leaderOf, type LeavingHost, type Observation, ownSy
 import type { Blueprint, BlueprintBase } from '../render/blueprint.ts';
 import { finalBlueprint, hostSetup, unitsOf } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
+import { bootstrapNotes } from './bootstrap-notes.ts';
 import { accessActions, applicationActions, cleanupActions, settingsActions } from './cluster-steps.ts';
 import { applicationNotes, connectionNotes } from './connection-notes.ts';
 import { archiveNotes } from './disk-notes.ts';
@@ -432,6 +433,7 @@ class Planner {
     this.#notes.push(...siteNotes(this.#interim, this.#input.observation.cluster?.config));
     const config = configAfter({ stages: this.#stages }, this.#input);
     this.#notes.push(...archiveNotes(this.#stages, config, this.#input.observation.cluster?.config));
+    if (this.#input.observation.cluster !== undefined) this.#notes.push(...bootstrapNotes(this.#stages, config));
     this.#notes.push(...updateNotes(this.#input.observation.hosts, spec), ...repositoryNotes(this.#stages, spec));
     return {
       stages: this.#stages,

@@ -1,8 +1,8 @@
-// Decides which nodes test a repository in a storage service, and whether a failure stops the plan.
+// What a plan checks about the backup repositories: which nodes test a storage service, and which lack a directory.
 import { isDeepStrictEqual } from 'node:util';
 import type { BackupSettings } from '../../config/features/backup.ts';
 import { isRecord } from '../../core/model/json-record.ts';
-import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
+import { type ClusterSpec, hostsWith, repositoryPaths } from '../cluster-file/cluster-spec.ts';
 import { lifecycleNotes, memberBackup, repositoriesIn } from '../cluster-file/repositories.ts';
 import { valueAt } from '../cluster-file/setting-paths.ts';
 import { type LeavingHost, memberConfig, type Observation } from '../observe/facts.ts';
@@ -48,6 +48,21 @@ export function onlyTestsRepositories(stages: readonly Stage[]): boolean {
 /** The advice for a repository, in a plan that gives it to a node. */
 export function repositoryNotes(stages: readonly Stage[], spec: ClusterSpec): readonly string[] {
   return stepsOf(stages).some(({ kind }) => kind === 'checkRepository') ? lifecycleNotes(spec) : [];
+}
+
+/** These do not stop a plan. A share that is down must not block a repair, and pgBackRest creates a directory if postgres may write to its parent. */
+export function missingDirectoryWarnings(spec: ClusterSpec, { hosts }: Pick<Observation, 'hosts'>): readonly string[] {
+  return repositoryPaths(spec).flatMap((path) => {
+    const names = hostsWith('database', hosts)
+      .filter(({ facts }) => facts.missingRepositories?.includes(path) === true)
+      .map(({ name }) => name);
+    if (names.length === 0) return [];
+    return [
+      `The backup directory ${path} does not exist on ${names.join(', ')}, so backups and WAL archiving may fail there. ` +
+        'Setup does not create it, because that could hide a share that is not mounted. ' +
+        'Mount the share, create the directory in it if necessary, and let postgres write to it.',
+    ];
+  });
 }
 
 function pathOf({ isFromSecond }: BackupSettings): readonly string[] {

@@ -32,6 +32,7 @@ import { keptVersion, missingPackages } from '../plan/install-steps.ts';
 import { extensionPackages } from '../plan/major-upgrade.ts';
 import { makePlan, type PlanInput } from '../plan/make-plan.ts';
 import { identityProblems, postgresVersion, type Preflight, preflightProblems } from '../plan/preflight.ts';
+import { missingDirectoryWarnings } from '../plan/repository-checks.ts';
 import { aptQuery } from '../plan/source-steps.ts';
 import type { Summary } from '../plan/plan-text.ts';
 import { reviewAccess } from '../plan/access-review.ts';
@@ -192,6 +193,7 @@ async function prepareWith(
     ...ofFile,
     ...faultWarnings(base),
     ...firewallWarnings({ spec, observation, probes }),
+    ...missingDirectoryWarnings(spec, observation),
   ];
   const input = {
     observation,

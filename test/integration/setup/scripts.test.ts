@@ -76,6 +76,21 @@ describe.skipIf(namespacesMissing())("a host's files", () => {
     });
   });
 
+  it('include the backup directories that are missing, which are not created', async () => {
+    const [first, second] = ['/var/lib/my share/backups', '/var/lib/second'];
+    const spec = specOf(
+      [1],
+      `backup: {repository: {path: ${first}}, second: {repository: {path: ${second}}, encrypt: false}}`,
+    );
+    const missingAfter = async (commands: string) =>
+      parseFacts((await onHost(`${commands}\n${factsScript(spec)}`)).stdout).missingRepositories;
+
+    expect(await missingAfter(script('apply/directory.sh', 'repository', first))).toEqual([first, second]);
+    expect(await missingAfter(`mkdir -p '${first}'`)).toEqual([second]);
+    // A directory that cannot be read, here because of a loop of links, is not known to be missing.
+    expect(await missingAfter(`ln -s ${second} ${second}`)).toEqual([]);
+  });
+
   it.skipIf(findProgram('apt-get') === undefined)('keep the version that an interrupted update unpacked', async () => {
     const withoutTraces = (commands: string) =>
       onHost(`umask 022; mount -t tmpfs log /var/log; mount -t tmpfs cache /var/cache\n${commands}`);

@@ -11,12 +11,12 @@ echo "$script" >> "$0.log"
 echo kornak-setup-started
 case $script in
   *host-facts.sh*) printf '\n%s' @@os debian 12 Debian @@systemd yes @@architecture amd64 @@addresses 10.0.0.1 \
-    @@hardware 8000000 4 100000000000 90000000000 max 0 ;;
+    @@hardware 8000000 4 100000000000 90000000000 max 0 @@missingRepositories /mnt/backups ;;
   *EPOCHREALTIME*) LC_ALL=C; echo "$EPOCHREALTIME" ;;
 esac
 `;
 
-test('"setup apply --dry-run" runs only the scripts of "setup plan", and writes no file, even with --force', async () => {
+function bareMachine(settings = '') {
   const dir = mkdtempSync(join(tmpdir(), 'kornak-dry-run-'));
   onTestFinished(() => {
     vi.unstubAllEnvs();
@@ -24,9 +24,28 @@ test('"setup apply --dry-run" runs only the scripts of "setup plan", and writes 
   });
   const [file, deb, log] = [join(dir, 'cluster.yml'), join(dir, 'kornak.deb'), join(dir, 'ssh.log')];
   writeFileSync(join(dir, 'ssh'), SSH, { mode: 0o755 });
-  writeFileSync(file, 'cluster: shop\nnodes: {n1: 10.0.0.1}\n');
+  writeFileSync(file, `cluster: shop\nnodes: {n1: 10.0.0.1}\n${settings}`);
   writeFileSync(deb, '');
   vi.stubEnv('PATH', dir);
+  return { dir, file, deb, log };
+}
+
+test.each([
+  ['/mnt/backups', true],
+  ['/mnt/other', false],
+])(
+  'a plan with backups in %s succeeds, and warns if the directory is missing',
+  async (path, warns) => {
+    const { file, deb } = bareMachine(`backup: {repository: {path: ${path}}}`);
+    const { code, session } = await runCtl(['setup', 'plan', file, '--package', deb]);
+    expect(code, session.terminal.talkLines.join('\n')).toBe(0);
+    expect(session.terminal.text.includes(`Warning: The backup directory ${path} does not exist on n1`)).toBe(warns);
+  },
+  120_000,
+);
+
+test('"setup apply --dry-run" runs only the scripts of "setup plan", and writes no file, even with --force', async () => {
+  const { dir, file, deb, log } = bareMachine();
   const scriptsOf = async (...words: readonly string[]): Promise<string> => {
     writeFileSync(log, '');
     const { code, session } = await runCtl(['setup', ...words, file, '--package', deb]);

@@ -5,10 +5,10 @@ import { checkRepository, TEST_REPOSITORY } from '../../../src/setup/apply/check
 import { StepRunner } from '../../../src/setup/apply/step-runner.ts';
 import { specDuring } from '../../../src/setup/observe/rebuild-record.ts';
 import { planLines } from '../../../src/setup/plan/plan-text.ts';
-import { repositoryChecks } from '../../../src/setup/plan/repository-checks.ts';
+import { missingDirectoryWarnings, repositoryChecks } from '../../../src/setup/plan/repository-checks.ts';
 import { stepsOf } from '../../../src/setup/plan/step.ts';
 import { answering, channelTo } from '../../support/host-calls.ts';
-import { bareHosts, blueprintOf, planFor, refusalOf, running, specOf } from './fixtures.ts';
+import { bareHosts, blueprintOf, planFor, refusalOf, running, specOf, withFacts } from './fixtures.ts';
 
 const bucket = (endpoint = 's3.test') =>
   `{s3: {endpoint: ${endpoint}, bucket: b, key: {secret: k}, key_secret: {secret: s}}}`;
@@ -121,4 +121,17 @@ it.each([
     (error) => (outcome = error.problem.code),
   );
   expect(outcome).toBe(expected);
+});
+
+it('names only the nodes that lack a backup directory, and no host without a database', () => {
+  const spec = specOf(
+    [1, 2],
+    'backup: {repository: {path: /mnt/b}}\netcd: {hosts: {n1: 10.0.0.1, n2: 10.0.0.2, e3: 10.0.0.3}}',
+  );
+  const missing = { missingRepositories: ['/mnt/b'] };
+  const seen = withFacts(running(spec), 'e3', missing);
+  expect(missingDirectoryWarnings(spec, seen)).toEqual([]);
+  expect(missingDirectoryWarnings(spec, withFacts(seen, 'n2', missing))).toEqual([
+    expect.stringContaining('/mnt/b does not exist on n2,'),
+  ]);
 });

@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import { mergePatch } from '../../../src/core/settings/merge-patch.ts';
+import { sha256 } from '../../../src/setup/observe/host-facts.ts';
+import { planLines } from '../../../src/setup/plan/plan-text.ts';
+import { PATHS } from '../../../src/setup/render/layout.ts';
+import { bareHosts, planFor, running, specOf, withFacts } from './fixtures.ts';
+
+const SPEC = specOf([1, 2, 3]);
+const OLD_PREFIX = '%m [%p] %q%u@%d ';
+const notesOf = (plan) => plan.notes.filter((note) => note.includes('no effect'));
+
+/** An earlier release wrote the members' files, with another default. */
+function installedEarlier(parameters) {
+  const seen = running(SPEC).hosts.reduce((all, { name, facts }) => {
+    const file = facts.files.get(PATHS.member);
+    const content = file.content.replace('%d %h ', '%d ');
+    const files = new Map(facts.files).set(PATHS.member, { ...file, content, sha256: sha256(content) });
+    return withFacts(all, name, { files });
+  }, running(SPEC));
+  const { value: config } = mergePatch(seen.cluster.config, { postgresql: { parameters } });
+  return { ...seen, cluster: { ...seen.cluster, config } };
+}
+
+test('a plan that shows a new default says once that the running cluster does not get it', () => {
+  const plan = planFor(SPEC, installedEarlier({ log_line_prefix: OLD_PREFIX }));
+  expect(planLines(plan, false).join('\n')).toMatch(/\+ +log_line_prefix: .*%h/);
+  expect(notesOf(plan)).toEqual([expect.stringMatching(/: log_line_prefix\. /)]);
+});
+
+test('there is no note if the cluster has the value already, gets it from the plan, or is new', () => {
+  const stated = specOf([1, 2, 3], 'postgresql: {parameters: {work_mem: 77MB}}');
+  expect(notesOf(planFor(SPEC, installedEarlier({})))).toEqual([]);
+  expect(notesOf(planFor(stated, running(SPEC, stated)))).toEqual([]);
+  expect(notesOf(planFor(SPEC, running(stated, SPEC)))).toEqual([]);
+  expect(notesOf(planFor(SPEC, bareHosts(SPEC)))).toEqual([]);
+});
+
+test('another workload changes only the tuning of a new cluster', () => {
+  const analytics = specOf([1, 2, 3], 'postgresql: {workload: analytics}');
+  expect(notesOf(planFor(analytics, running(SPEC, analytics)))).toEqual([expect.stringContaining('work_mem')]);
+});
