@@ -52,7 +52,10 @@ export class DemoProxies {
     const { pgbouncer, write, read, stats } = this.#proxies.ports;
     report(`PgBouncer is on port ${pgbouncer}; HAProxy on ${write} (writes), ${read} (reads), ${stats} (statistics)`);
     // It has no timeout, because PgBouncer makes it wait during a switchover.
-    this.#writer = new DemoWriter([this.#proxies.target('pgbouncer')], { table: 'kornak_demo_proxied' });
+    this.#writer = new DemoWriter([this.#proxies.target('pgbouncer')], {
+      table: 'kornak_demo_proxied',
+      onError: (text) => report(`a statement through PgBouncer failed: ${text}`),
+    });
     this.#writer.start();
     await holdsWithin(() => signal.aborted || this.#writer?.isServed === true, FIRST_WRITE_WITHIN_MS);
   }

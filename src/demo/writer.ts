@@ -7,15 +7,21 @@ const COLUMNS = 'number bigint PRIMARY KEY, at timestamptz NOT NULL DEFAULT now(
 /** A write this recent shows that the cluster serves this client. */
 const FRESH_ACK_MS = 500;
 
+interface DemoWriterOptions {
+  readonly table: string;
+  readonly timeoutMs?: number;
+  /** Gets the error of a failed statement. One that repeats before a write has succeeded is left out. */
+  readonly onError?: (text: string) => void;
+}
+
 export class DemoWriter extends RowWriter {
   readonly table: string;
+  readonly #onError: DemoWriterOptions['onError'];
+  #lastError: string | undefined;
   #hasTable = false;
   #lostCount: number | undefined;
 
-  constructor(
-    targets: readonly SqlTarget[],
-    { table, ...limits }: { readonly table: string; readonly timeoutMs?: number },
-  ) {
+  constructor(targets: readonly SqlTarget[], { table, onError, ...limits }: DemoWriterOptions) {
     super({
       targets,
       table: { name: table, column: 'number' },
@@ -23,6 +29,7 @@ export class DemoWriter extends RowWriter {
       ...limits,
     });
     this.table = table;
+    this.#onError = onError;
   }
 
   get isServed(): boolean {
@@ -53,6 +60,18 @@ export class DemoWriter extends RowWriter {
     // A new connection may follow a failover, which is when rows could be missing.
     void this.verify();
     return session;
+  }
+
+  protected override async step(session: Session): Promise<void> {
+    try {
+      await super.step(session);
+      this.#lastError = undefined;
+    } catch (error) {
+      const text = error instanceof Error ? error.message : String(error);
+      if (!this.isStopped && text !== this.#lastError) this.#onError?.(text);
+      this.#lastError = text;
+      throw error;
+    }
   }
 
   async #prepareTable({ client }: Session): Promise<void> {
