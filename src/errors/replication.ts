@@ -52,7 +52,9 @@ export const REPLICATION_ERRORS = {
     code: 'KN8010',
     message:
       'system ID mismatch: the data directory belongs to another cluster; its system identifier is {local}, but cluster {scope} has {expected}',
-    hint: 'give this member an empty data directory, or set scope to the cluster that the data belongs to',
+    hint:
+      'if the cluster is right, move this data directory aside or correct scope; if etcd still describes an earlier cluster, ' +
+      'keep the data, and follow "System ID mismatch" in docs/troubleshoot/repairing-a-replica.md',
   }),
   leaderHasNoData: defineError({
     code: 'KN8011',

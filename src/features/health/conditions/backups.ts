@@ -193,11 +193,12 @@ function explained(snapshot: Snapshot, find: (status: BackupStatus) => Found | u
   return all.length > 0 || (first !== undefined && second !== undefined) ? all : undefined;
 }
 
-function ofSecond({ summary, topic, commands, ...rest }: Symptom): Symptom {
+function ofSecond({ summary, topic, fix, commands, ...rest }: Symptom): Symptom {
   return {
     ...rest,
     summary: aboutSecond(summary),
     ...(topic !== undefined && { topic: aboutSecond(topic) }),
+    ...(fix !== undefined && { fix: forSecond(fix) }),
     ...(commands && {
       commands: commands.map((command) => (command.includes('--repo ') ? command : forSecond(command))),
     }),

@@ -85,6 +85,8 @@ export const MEMBER_CONDITIONS = {
     detect: eachServer((own, _, snapshot) => {
       const { member, postgres, postgres_error: error, postgres_timeout_ms: limitMs, is_full: isFull } = own;
       if (postgres !== null) return [];
+      // The state can be newer than the reading, which says nothing about a server that has started since.
+      if (own.was_down === true) return undefined;
       const isRefused = limitMs === undefined && isFull !== true && isUp(stateOf(member, snapshot));
       return isRefused ? [serverSymptom(member, `refuses queries: ${error ?? 'no answer'}`, snapshot)] : undefined;
     }),

@@ -160,14 +160,20 @@ function walExceedsDisk(own: MemberFacts, _: Thresholds, snapshot: Snapshot): Sy
   if (disk === undefined || wal === undefined) return undefined;
   const roomBytes = walRoom(own) + wal.size_bytes;
   if (wal.max_bytes <= roomBytes) return [];
-  const size = `${Math.max(wal.segment_bytes / 2 ** 19, Math.floor(roomBytes / 2 ** 21))}MB`;
+  // PostgreSQL does not start with less than two segments in either setting.
+  const megabytes = (bytes: number): number => Math.floor(Math.max(bytes, 2 * wal.segment_bytes) / 2 ** 20);
+  const sizes = [
+    ['max_wal_size', `${megabytes(roomBytes / 2)}MB`],
+    ...((wal.min_bytes ?? 0) > roomBytes / 2 ? [['min_wal_size', `${megabytes(roomBytes / 8)}MB`]] : []),
+  ];
+  const remedy = sizes.map((setting) => setting.join(' to ')).join(' and ');
   return [
     {
       summary: `max_wal_size is ${sizeText(wal.max_bytes)}, but ${member} has room for only ${sizeText(roomBytes)} of WAL`,
       causes: [`disk_full/${member}`, `disk_filling/${member}`],
       evidence: [`a burst of writes can fill ${disk.path} before a checkpoint frees any WAL, which stops PostgreSQL`],
-      commands: [ctl('edit-config', snapshot.cluster, '--pg', `max_wal_size=${size}`)],
-      ...bySetup(snapshot, `Enlarge the disk, or set max_wal_size to ${size} under postgresql.parameters.`),
+      commands: [ctl('edit-config', snapshot.cluster, ...sizes.flatMap((setting) => ['--pg', setting.join('=')]))],
+      ...bySetup(snapshot, `Enlarge the disk, or set ${remedy} under postgresql.parameters.`),
     },
   ];
 }
@@ -245,6 +251,13 @@ function fullRepositoryText(backup: Snapshot['backup']): string {
   return full === undefined ? '' : `; ${full.message}`;
 }
 
+/** With Kornak's backups, archive_command is Kornak's own, so the user has nothing to correct in it. */
+function archiverRemedy(backup: Snapshot['backup']): string {
+  return backup === undefined || backup === 'off'
+    ? "Correct archive_command or its destination; PostgreSQL's log has the command's error"
+    : `Check the backup repository with "kornakctl backup status"; PostgreSQL's log has the error of archive_command`;
+}
+
 function failingArchiver(own: MemberFacts, _: Thresholds, { cluster, backup }: Snapshot): Symptoms {
   const { member, postgres } = own;
   if (postgres === null) return undefined;
@@ -265,7 +278,7 @@ function failingArchiver(own: MemberFacts, _: Thresholds, { cluster, backup }: S
         `the oldest has waited for ${durationText(1000 * (archiver.oldest_waiting_seconds ?? 0))}`,
         ...(archiver.is_failing ? [`the last attempt failed at ${archiver.last_failed_at}`] : []),
       ],
-      fix: "Correct archive_command or its destination; PostgreSQL's log has the command's error. Until then, WAL fills the disk and recent commits are in no backup.",
+      fix: `${archiverRemedy(backup)}. Until then, WAL fills the disk and recent commits are in no backup.`,
       commands: [`${logsCommand(cluster, member)} --source postgres`],
     },
   ];

@@ -9,6 +9,7 @@ import type { CrashBreaker } from '../../background-work.ts';
 import { isDropping, lastDroppedWal } from '../../disk/wal-backlog.ts';
 import type { LocalMember, Query } from '../../feature.ts';
 import { errorText } from '../../query.ts';
+import { isUp } from '../snapshot.ts';
 import { fromDisk } from './from-disk.ts';
 import { certificateFacts } from './certificates.ts';
 import { collationFacts } from './collations.ts';
@@ -40,6 +41,7 @@ type ServerFacts = Pick<
   | 'postgres_error'
   | 'postgres_timeout_ms'
   | 'is_full'
+  | 'was_down'
   | 'workload'
   | 'collations'
   | 'holders'
@@ -162,6 +164,7 @@ async function programFacts(member: LocalMember): Promise<Pick<MemberFacts, 'out
 async function askServer(member: LocalMember): Promise<ServerFacts> {
   const startMs = performance.now();
   const ask = (query: Query): Promise<ServerFacts> => serverFacts(query, member, member.breaker);
+  const wasUp = isUp(member.status()?.state);
   let isFull = false;
   try {
     return await member.sql({ timeoutMs: SQL_MS }, ask).catch((error: unknown) => {
@@ -170,7 +173,8 @@ async function askServer(member: LocalMember): Promise<ServerFacts> {
       return member.sql({ timeoutMs: SQL_MS, asWalSender: true }, ask);
     });
   } catch (error) {
-    const failure = { postgres: null, postgres_error: errorText(error), is_full: isFull };
+    const down = wasUp && isUp(member.status()?.state) ? {} : ({ was_down: true } as const);
+    const failure = { postgres: null, postgres_error: errorText(error), is_full: isFull, ...down };
     if (error instanceof SqlFailure && error.code === LOCK_NOT_AVAILABLE)
       return { ...failure, postgres_timeout_ms: LOCK_MS };
     // A timer may fire a little early.

@@ -127,7 +127,14 @@ const POSTGRES_FACTS = z.object({
   slots: z.array(SLOT_ROW),
   archiver: ARCHIVER_FACTS,
   /** `max_wal_size`, and the size of the segments in pg_wal. Kornak 0.3 lacks it. */
-  wal: z.object({ max_bytes: z.number(), size_bytes: z.number(), segment_bytes: z.number() }).optional(),
+  wal: z
+    .object({
+      max_bytes: z.number(),
+      min_bytes: z.number().optional(),
+      size_bytes: z.number(),
+      segment_bytes: z.number(),
+    })
+    .optional(),
   /** Whether it is a primary with an import that has not been cleaned up. Kornak 0.5 lacks it. */
   has_imports: z.boolean().optional(),
   /** Kornak 0.6 lacks it. */
@@ -171,6 +178,8 @@ export const MEMBER_FACTS = z
     postgres_error: z.string().nullable(),
     /** Set if the reason is that this time limit ran out. */
     postgres_timeout_ms: z.number().optional(),
+    /** Set if PostgreSQL did not answer while its agent did not count it as running. Kornak 0.10 lacks it. */
+    was_down: z.literal(true).optional(),
     /** PostgreSQL refused the login because it has no free connection. */
     is_full: z.boolean().optional(),
     /** Each is absent if it could not be read, and in Kornak 0.2. */

@@ -56,6 +56,7 @@ export const ARCHIVER = `
 /** Counts the names, because pg_ls_waldir would call stat for each file. */
 const WAL = `
   select pg_size_bytes(current_setting('max_wal_size')) as max_bytes, segment_bytes,
+    pg_size_bytes(current_setting('min_wal_size')) as min_bytes,
     segment_bytes * (select count(*) from pg_ls_dir('pg_wal') name where length(name) = 24) as size_bytes
   from pg_size_bytes(current_setting('wal_segment_size')) segment_bytes`;
 
