@@ -1,11 +1,11 @@
-// Writes what the catalog knows into each entry of the runbook: its severity, its first step, and the ids in doctor's JSON.
+// Writes what the catalog knows into each entry of the runbook: its severity, its first step, and the alerts that cover it.
 import { readFileSync } from 'node:fs';
-import { CONDITIONS, doctorIds, isConditionName } from '../src/features/health/catalog.ts';
+import { CONDITIONS, isConditionName } from '../src/features/health/catalog.ts';
 import { sentence } from '../src/features/health/fixes.ts';
 
 const PAGE = 'docs/troubleshoot/runbook.md';
 const SEVERITY = /^(Critical|Warning|Info)(, without a notification)?\.\s/;
-const GENERATED = /^(\*\*First step:\*\*|Its `id` in doctor's JSON|If it lasts or does harm,)/;
+const GENERATED = /^(\*\*First step:\*\*|If it lasts or does harm,)/;
 
 function completed(name, body) {
   const { severity, quiet, hint, coveredBy = [] } = CONDITIONS[name];
@@ -14,9 +14,6 @@ function completed(name, body) {
     .split('\n\n')
     .filter((paragraph) => !GENERATED.test(paragraph));
   const afterRisk = 1 + rest.findIndex((paragraph) => paragraph.startsWith('**Data at risk:**'));
-  const ids = doctorIds(name)
-    .map((id) => `\`${id}\``)
-    .join(' or ');
   const alerts = coveredBy.map((alert) => `[${alert}](#${alert})`).join(' or ');
   return [
     `${sentence(quiet ? `${severity}, without a notification` : severity)} ${meaning.replace(SEVERITY, '')}`,
@@ -24,7 +21,6 @@ function completed(name, body) {
     `**First step:** ${sentence(hint).replaceAll('"', '`')}`,
     ...rest.slice(afterRisk),
     ...(alerts === '' ? [] : [`If it lasts or does harm, ${alerts} notifies.`]),
-    ...(ids === `\`${name.replaceAll('_', '-')}\`` ? [] : [`Its \`id\` in doctor's JSON is ${ids}.`]),
   ].join('\n\n');
 }
 

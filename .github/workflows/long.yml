@@ -1,4 +1,4 @@
-# Gives the long jobs their turns: see docs/develop/testing.md#turns.
+# Gives the long jobs their turns: see test/long/README.md#turns.
 name: Long tier
 
 on:

@@ -1,5 +1,7 @@
 // The installed cluster with what makes a large database slow to recover: much WAL since the checkpoint, replay lag, and
 // disks of cloud speed. The tables themselves stay small, so that one cluster can be prepared again and again.
+// The disks are in memory, so allow about 16 GB for 2 GB of WAL. A cgroup limits them to 250 MB/s, without added latency or an IOPS
+// limit, and etcd is not on them. A power cut loses no unsynced write. Under cgroup v1, background writeback is not limited.
 import { until } from '../../src/local/wait.ts';
 import { DriverLab } from '../drivers/driver-lab.ts';
 import type { InstalledNode } from '../installed/node.ts';

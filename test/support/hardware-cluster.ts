@@ -1,4 +1,5 @@
-// A synchronous cluster of three machines whose power, disks and links can fail.
+// A synchronous cluster of three machines whose power, disks and links can fail. It needs root, nftables and xfsprogs.
+// A power cut loses unsynced writes, but keeps the boot id and time, and etcd's files.
 import { type Settings, type SyncMode, syncModeSettings } from '../../lab/cluster/member-config.ts';
 import { Hardware, HARDWARE_OPTIONS } from '../../lab/hardware/hardware.ts';
 import { shareCluster, START_MS_MAX } from './cluster-fixtures.ts';

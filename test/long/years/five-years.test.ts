@@ -1,4 +1,5 @@
 // Setup's files run without an operator while the clock jumps a year at a time. The tests build on each other.
+// It tests dates, and not five years of work: etcd, the kernel and monotonic timers keep the real clock.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { canFakeTime } from '../../../lab/faults/machine.ts';
 import { InstalledCluster, installedMissing } from '../../../lab/installed/cluster.ts';
