@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname, resolve } from 'node:path';
-import { isRecord } from '../src/core/model/json-record.ts';
+import { isRecord } from '../src/core/basics/json-record.ts';
 import { machine } from './machine.ts';
 
 export const JOURNAL = resolve(import.meta.dirname, '../build/bench/runs.jsonl');

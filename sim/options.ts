@@ -1,4 +1,4 @@
-import type { CrossSitePolicy } from '../src/core/model/sites.ts';
+import type { CrossSitePolicy } from '../src/core/settings/cross-site-policy.ts';
 import type { WatchdogMode } from '../src/core/model/watchdog.ts';
 import type { FaultKind, LastingFault } from './fault/kinds.ts';
 import type { PgBehavior } from './database/world.ts';

@@ -1,5 +1,5 @@
 // The options of runs with sites.
-import { CROSS_SITE_POLICIES } from '../src/core/model/sites.ts';
+import { CROSS_SITE_POLICIES } from '../src/core/settings/cross-site-policy.ts';
 import type { Options } from './options.ts';
 import { MEMBER_NAMES } from './swarm-slots.ts';
 import { Chance } from './time/chance.ts';

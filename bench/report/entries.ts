@@ -1,6 +1,6 @@
 // Groups journal entries into report rows. A row uses only the latest batch of runs with the same version and command.
 import type { Entry } from '../journal.ts';
-import { isRecord } from '../../src/core/model/json-record.ts';
+import { isRecord } from '../../src/core/basics/json-record.ts';
 
 /** After a gap this long, the same command starts a new batch. */
 const SITTING_MS = 3 * 3_600_000;

@@ -1,4 +1,4 @@
-import { slotNameOf } from '../../src/core/layout/slot-name.ts';
+import { slotNameOf } from '../../src/core/basics/slot-name.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { SimSlot } from '../database/disk.ts';
 import type { SimMember } from '../cluster/member.ts';

@@ -1,5 +1,5 @@
 import { EXIT_UPGRADE } from '../../src/core/model/exit-upgrade.ts';
-import { differs } from '../../src/core/model/changed.ts';
+import { differs } from '../../src/core/basics/changed.ts';
 import { situationToText } from '../../src/core/model/situation.ts';
 import { decide } from '../../src/core/decide/decide.ts';
 import { ANYWHERE, DECISION_TABLE } from '../../src/core/decide/decision-table.ts';

@@ -1,5 +1,6 @@
 // The loss of a site, and what operators do with sites. etcd has a member in a further site, so it keeps its majority.
-import { CROSS_SITE_POLICIES, siteNames } from '../../src/core/model/sites.ts';
+import { siteNames } from '../../src/core/model/sites.ts';
+import { CROSS_SITE_POLICIES } from '../../src/core/settings/cross-site-policy.ts';
 import { Convergence } from '../check/convergence.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { SiteOptions } from '../options.ts';

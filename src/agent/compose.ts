@@ -11,7 +11,7 @@ import { peerAccessOf } from '../config/peer-access.ts';
 import { unusedDynamicKeys } from '../config/review/unused-dynamic-keys.ts';
 import { decide } from '../core/decide/decide.ts';
 import { keysBelow } from '../core/layout/keys.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import type { LocalPostgres } from '../core/model/local-postgres.ts';
 import { HOLD_INCOMPLETE } from '../core/operations/leader-change.ts';
 import type { SettingMap } from '../core/settings/read-settings.ts';

@@ -1,6 +1,6 @@
 import { backOffMs } from '../core/model/back-off.ts';
 import { keysBelow } from '../core/layout/keys.ts';
-import { slotNameOf } from '../core/layout/slot-name.ts';
+import { slotNameOf } from '../core/basics/slot-name.ts';
 import { decodeMember } from '../core/layout/member-key.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Log } from '../ports/log.ts';

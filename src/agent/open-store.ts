@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EtcdConfig, LocalConfig } from '../config/local-config.ts';
 import { recordFromJson } from '../core/layout/fields.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import { keysBelow } from '../core/layout/keys.ts';
 import { decodeDynamicConfig } from '../core/settings/dynamic-config.ts';
 import type { Clock } from '../ports/clock.ts';

@@ -1,7 +1,7 @@
 // Answers an unknown command with those that the user may have meant. Commander's own suggestions go by spelling alone, which leads
 // from "update" to the major upgrade, and from "init" to "reinit".
 import type { Command } from 'commander';
-import { oneLine } from '../core/layout/one-line.ts';
+import { oneLine } from '../core/basics/one-line.ts';
 import { nearestName } from '../core/settings/nearest-name.ts';
 import { declarationOf, nameOf } from './add-command.ts';
 import { commandsBelow } from './help.ts';

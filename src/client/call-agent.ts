@@ -5,7 +5,7 @@ import type { ApiReply } from '../api/client.ts';
 import { parseJson } from '../core/layout/compact-json.ts';
 import { isList } from '../core/layout/fields.ts';
 import type { Member } from '../core/model/cluster.ts';
-import { isRecord } from '../core/model/json-record.ts';
+import { isRecord } from '../core/basics/json-record.ts';
 import { callMember, type MemberCall } from './call-member.ts';
 import type { Client } from './client.ts';
 import { isNewValue } from './endpoint.ts';

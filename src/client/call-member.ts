@@ -8,7 +8,7 @@ import { Refusal } from '../system/refusal.ts';
 import { ERROR_AREAS } from '../errors/catalog.ts';
 import { recordFromJson, textField } from '../core/layout/fields.ts';
 import { hintTemplate, type Problem } from '../errors/problem.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 
 /** A feature's routes are declared in its own folder, so only their prefix is checked here. */
 type FeaturePath = { readonly path: `/kornak/${FeatureName}${string}` };

@@ -1,6 +1,6 @@
 import type { CallApi } from '../api/client.ts';
 import type { StoredKey } from '../core/layout/decode-cluster.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import type { ClusterView, FailoverRequest } from '../core/model/cluster.ts';
 import type { EtcdOptions } from '../store/etcd-options.ts';
 import type { OperationRecord } from '../core/operations/record.ts';

@@ -1,8 +1,8 @@
 // Parses and applies the changes for edit-config.
 import { readYaml } from '../config/yaml/yaml-file.ts';
 import { type Finding, formatFinding } from '../config/finding.ts';
-import { oneLine } from '../core/layout/one-line.ts';
-import { isRecord } from '../core/model/json-record.ts';
+import { oneLine } from '../core/basics/one-line.ts';
+import { isRecord } from '../core/basics/json-record.ts';
 import type { SettingMap } from '../core/settings/read-settings.ts';
 import { Refusal } from '../system/refusal.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';

@@ -2,7 +2,7 @@
 import type { ApiReply } from '../api/client.ts';
 import { parseJson } from '../core/layout/compact-json.ts';
 import { recordFromJson, textField } from '../core/layout/fields.ts';
-import { oneLine } from '../core/layout/one-line.ts';
+import { oneLine } from '../core/basics/one-line.ts';
 import type { Member } from '../core/model/cluster.ts';
 import type { TaskRecord } from '../core/model/task.ts';
 import { HOST_ERRORS } from '../errors/features/host.ts';

@@ -1,6 +1,6 @@
 // Every value that is in effect on a member, and its source.
 import { decodeDynamicConfig, type DynamicConfig } from '../core/settings/dynamic-config.ts';
-import { isRecord } from '../core/model/json-record.ts';
+import { isRecord } from '../core/basics/json-record.ts';
 import type { SettingMap } from '../core/settings/read-settings.ts';
 import type { SettingsRole } from '../core/settings/role-settings.ts';
 import { serverParameters } from '../core/settings/server-parameters.ts';

@@ -1,4 +1,4 @@
-import { oneLine } from '../core/layout/one-line.ts';
+import { oneLine } from '../core/basics/one-line.ts';
 import { maskedForMessage, maskedKey } from '../core/settings/mask.ts';
 import { shownValue } from '../core/settings/setting-problem.ts';
 import { CONFIG_ERRORS } from '../errors/config.ts';

@@ -2,7 +2,7 @@
 import { decodeResponse } from '../client/call-agent.ts';
 import { countField, recordFromJson, recordsField, textField } from '../core/layout/fields.ts';
 import { JOB_KINDS } from '../core/model/job-kinds.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import { LOOPBACK } from '../local/network/host.ts';
 import { RESTAPI_USER, type MemberPlace } from './member-file.ts';
 

@@ -7,7 +7,7 @@ import type { FeatureName, FeatureSettings } from '../config/features/index.ts';
 import type { LocalConfig } from '../config/local-config.ts';
 import type { ClusterView } from '../core/model/cluster.ts';
 import type { FeatureReply, FeatureRequest, MemberStatus } from '../core/model/feature-messages.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import type { Redacted } from '../core/model/redacted.ts';
 import type { TaskRecord } from '../core/model/task.ts';
 import type { Dcs, DcsReader } from '../client/client.ts';

@@ -1,6 +1,6 @@
 // Cron schedules that follow the leader. Their state is in etcd, so a new leader catches up on a run that the old one missed.
 import { Cron } from 'croner';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import { updatingNode } from '../core/operations/host-update.ts';
 import type { FeatureContext } from './feature.ts';
 

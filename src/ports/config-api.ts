@@ -1,4 +1,4 @@
-import type { TrialLine } from '../core/settings/settings-trial.ts';
+import type { TrialLine } from '../core/config-change/settings-trial.ts';
 import type { JsonObject } from './runtime-api.ts';
 
 /** One value of the configuration in effect. */

@@ -2,7 +2,7 @@
 import { mkdir } from 'node:fs/promises';
 import { AgentLog } from '../agent/log/agent-log.ts';
 import { oneAfterAnother } from '../agent/one-after-another.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 import { HOST_ERRORS } from '../errors/features/host.ts';
 import type { ClusterState } from '../features/feature.ts';

@@ -7,7 +7,7 @@ import type { LocalConfig } from '../config/local-config.ts';
 import { reviewKeys } from '../config/review/review-keys.ts';
 import { KORNAK } from '../config/sections/kornak.ts';
 import { LOG } from '../config/sections/log.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import { type CtlConfig, decodeSection, loadCtlConfig, readCtlDocument } from '../client/ctl-config.ts';
 import { HOST_ERRORS } from '../errors/features/host.ts';
 import { Refusal } from '../system/refusal.ts';

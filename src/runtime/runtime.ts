@@ -12,7 +12,7 @@ import { noteReadLag } from '../core/model/read-lag.ts';
 import type { CycleTiming, Snapshot } from '../core/model/snapshot.ts';
 import type { Keys } from '../core/layout/keys.ts';
 import { type Problem, problemFields } from '../errors/problem.ts';
-import type { RefuseConfig } from '../core/settings/new-refusals.ts';
+import type { RefuseConfig } from '../core/config-change/new-refusals.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
 import { OperatorRequests } from './operator/operator-requests.ts';
 import type { StepContext } from './execute/step-context.ts';

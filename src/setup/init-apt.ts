@@ -1,6 +1,6 @@
 // Lets `kornakctl setup init` propose apt.postgresql.org where a distribution's own package has a known fault.
 import { InvalidValue } from '../config/settings/declaration.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import { knownFaults } from '../features/health/known-faults.ts';
 import { decodeClusterMap } from './cluster-file/read-cluster-file.ts';
 import { repositoriesIn } from './cluster-file/repositories.ts';

@@ -6,7 +6,7 @@ import { dirname, join, relative } from 'node:path';
 import { featureSettingsOf } from '../config/features/feature-settings.ts';
 import { InvalidValue } from '../config/settings/declaration.ts';
 import { passwordHashText } from '../config/values/password-hash.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import type { Terminal } from '../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../errors/features/setup.ts';
 import { newPasswordHash } from '../features/dashboard/server/passwords.ts';

@@ -1,6 +1,6 @@
 // The questions of `kornakctl setup init` about where backups and alerts go.
 import { InvalidValue } from '../config/settings/declaration.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import { checkedAnswer } from './init-forms.ts';
 import { type Interview, required } from './init-interview.ts';
 import { keysOfAnswer, type Location, parseLocation, regionOf } from './init-locations.ts';

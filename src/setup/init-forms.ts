@@ -1,6 +1,6 @@
 // Checks the form of what people copy from a provider's console into `kornakctl setup init`. No message repeats a secret. Pure.
 import { InvalidValue } from '../config/settings/declaration.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import { regionOf } from './init-locations.ts';
 import { unquoted } from './init-machines.ts';
 

@@ -1,6 +1,6 @@
 // What the questions of `kornakctl setup init` share.
 import { InvalidValue } from '../config/settings/declaration.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import type { InitFlags } from './commands.ts';
 
 export interface Interview {

@@ -1,7 +1,7 @@
 // The questions of `kornakctl setup init` about a database that will be imported, so that the first apply installs what it needs.
 import { InvalidValue } from '../config/settings/declaration.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
-import { NEWEST_MAJOR, OLDEST_MANAGED_MAJOR } from '../core/model/major-versions.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
+import { NEWEST_MAJOR, OLDEST_MANAGED_MAJOR } from '../core/basics/major-versions.ts';
 import { IMPORT_ERRORS } from '../errors/features/import.ts';
 import { FOLLOWS_SINCE, setupLocale } from '../features/import/review.ts';
 import { parseConnectionString } from '../features/import/source/connection-string.ts';

@@ -1,6 +1,6 @@
 // What `kornakctl setup init` asks, and the sections of the cluster file that the answers become.
 import { isIP } from 'node:net';
-import { isRecord, type JsonRecord } from '../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../core/basics/json-record.ts';
 import { InvalidValue } from '../config/settings/declaration.ts';
 import { hostsWith } from './cluster-file/cluster-spec.ts';
 import { decodeClusterMap, defaultClients } from './cluster-file/read-cluster-file.ts';

@@ -2,8 +2,8 @@
 // field makes the whole response undefined, as if none had arrived.
 import type { KeyValue, Op, Revision, Txn } from '../ports/store.ts';
 import { int64From, listFrom } from './json-record.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
-import { isRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
+import { isRecord } from '../core/basics/json-record.ts';
 
 export interface Header {
   readonly clusterId: string;

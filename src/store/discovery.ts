@@ -2,7 +2,7 @@
 import { getServers, Resolver } from 'node:dns/promises';
 import type { EtcdOptions } from './etcd-options.ts';
 import { HttpLine } from './http-line.ts';
-import { isRecord, type JsonRecord } from '../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../core/basics/json-record.ts';
 
 export interface SrvQuestion extends Pick<EtcdOptions, 'tls' | 'clock'> {
   readonly domain: string;

@@ -1,5 +1,5 @@
 // Reads and transfers etcd's own leadership.
-import { isRecord, type JsonRecord } from '../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../core/basics/json-record.ts';
 import type { Reply } from './gateway-reply.ts';
 import { listFrom } from './json-record.ts';
 

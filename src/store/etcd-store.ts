@@ -21,8 +21,8 @@ import { concernsOneMember, isLeaseNotFound, isQuotaExceeded } from './gateway-e
 import type { Reply } from './gateway-reply.ts';
 import { Gateway } from './gateway.ts';
 import { HttpLine } from './http-line.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
-import { isRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
+import { isRecord } from '../core/basics/json-record.ts';
 import { listFrom } from './json-record.ts';
 import { prefixRange } from './key-range.ts';
 import { Login } from './login.ts';

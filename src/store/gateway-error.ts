@@ -1,7 +1,7 @@
 // The gateway has three error formats: {error: text, code} for a call, {error: {grpc_code, message}} in a stream, and {code,
 // message} since etcd 3.6.
-import type { JsonRecord } from '../core/model/json-record.ts';
-import { isRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
+import { isRecord } from '../core/basics/json-record.ts';
 
 export interface GatewayError {
   /** The gRPC status code, if there is one. */

@@ -2,7 +2,7 @@
 import { gatewayErrorFrom, provesNoEffect } from './gateway-error.ts';
 import type { Exchange } from './http-line.ts';
 import { recordFromText } from './json-record.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 
 export type Reply =
   | { readonly kind: 'ok'; readonly body: JsonRecord; readonly sentAtMs: number }

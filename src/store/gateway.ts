@@ -4,7 +4,7 @@ import { isAuthOff, wantsNewToken } from './gateway-error.ts';
 import { replyFrom, type Reply } from './gateway-reply.ts';
 import type { ResponseHandlers, Outgoing, Request } from './http-request.ts';
 import type { Exchange, HttpLine } from './http-line.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import type { Login } from './login.ts';
 
 type Failure = Exclude<Reply, { kind: 'ok' }>;

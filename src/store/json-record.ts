@@ -1,6 +1,6 @@
 // Basic checks that every decoder applies to an endpoint's response before using it.
 
-import { isRecord, type JsonRecord } from '../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../core/basics/json-record.ts';
 
 /** Undefined: not JSON, or not an object. */
 export function recordFromText(text: string): JsonRecord | undefined {

@@ -1,6 +1,6 @@
 // Encodes a transaction for the gateway.
 import type { Compare, Op, Txn } from '../ports/store.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import { base64, prefixRange } from './key-range.ts';
 
 export function txnRequest(txn: Txn): JsonRecord {

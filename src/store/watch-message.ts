@@ -3,8 +3,8 @@ import type { Revision, WatchEvent } from '../ports/store.ts';
 import { headerFrom, keyValueFrom, textFrom, type Header } from './answers.ts';
 import { gatewayErrorFrom } from './gateway-error.ts';
 import { int64From, listFrom, recordFromText } from './json-record.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
-import { isRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
+import { isRecord } from '../core/basics/json-record.ts';
 
 export type WatchMessage =
   | { readonly kind: 'created'; readonly header: Header }

@@ -2,7 +2,7 @@
 // damaged or newer. This module does not load zod, because the gate and the resumer must stay small.
 import type { ZodType } from 'zod';
 import { countField, recordFromJson } from '../core/layout/fields.ts';
-import type { JsonRecord } from '../core/model/json-record.ts';
+import type { JsonRecord } from '../core/basics/json-record.ts';
 import type { Problem } from '../errors/problem.ts';
 import { Refusal } from './refusal.ts';
 import { type FileOwner, readIfPresent, removeFile, replaceFile, writeFileIfChanged } from './write-file.ts';

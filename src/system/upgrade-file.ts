@@ -3,7 +3,7 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { countField, textField } from '../core/layout/fields.ts';
-import { isRecord, type JsonRecord } from '../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../core/basics/json-record.ts';
 import type { UpgradeHold } from '../core/model/local-postgres.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
 import { storedFile } from './stored-file.ts';

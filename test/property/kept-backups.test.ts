@@ -1,7 +1,7 @@
 // Ten years of backups against a model that remembers every backup, and knows nothing of marks.
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { PERIOD_KINDS } from '../../src/core/settings/kept-backups.ts';
+import { PERIOD_KINDS } from '../../src/core/config-change/kept-backups.ts';
 import { planExpiry } from '../../src/features/backup/keeping/expiry-plan.ts';
 import { type Stored, withMark, withPeriodMarks } from '../../src/features/backup/keeping/period-marks.ts';
 import { type ExpireRun, expiryRuns, type RetentionFacts } from '../../src/features/backup/operations/retention.ts';

@@ -7,7 +7,7 @@ import { decodeHistory, encodeHistory } from '../../src/core/layout/history-key.
 import { keysFor } from '../../src/core/layout/keys.ts';
 import { decodeMember, encodeMember } from '../../src/core/layout/member-key.ts';
 import { decodeVote, encodeVote } from '../../src/core/layout/own-keys.ts';
-import { slotNameOf } from '../../src/core/layout/slot-name.ts';
+import { slotNameOf } from '../../src/core/basics/slot-name.ts';
 import { decodeStatus, encodeStatus } from '../../src/core/layout/status-key.ts';
 import { decodeSync, encodeSync } from '../../src/core/layout/sync-key.ts';
 import { lsn } from '../../src/core/model/lsn.ts';

@@ -1,5 +1,5 @@
 // A crash breaker whose keys are in memory. Breakers that share `stored` are members of one cluster.
-import type { JsonRecord } from '../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../src/core/basics/json-record.ts';
 import { type BreakerParts, SharedCrashBreaker } from '../../src/features/host/crash-breaker.ts';
 import type { Crash } from '../../src/postgres/observe/health/crash-record.ts';
 import { PROCESS_CLOCK } from '../../src/system/process-clock.ts';

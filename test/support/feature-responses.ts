@@ -2,7 +2,7 @@
 import type { z } from 'zod';
 import type { FeatureName } from '../../src/config/features/index.ts';
 import type { FeatureRequest } from '../../src/core/model/feature-messages.ts';
-import { isRecord } from '../../src/core/model/json-record.ts';
+import { isRecord } from '../../src/core/basics/json-record.ts';
 import { matchRoute, TASK_ROUTES } from '../../src/features/host/routes.ts';
 import { FEATURES } from '../../src/features/registry.ts';
 

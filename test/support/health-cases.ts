@@ -2,7 +2,7 @@
 import { memberStatusFrom } from '../../src/client/members/status.ts';
 import type { StoredEvent } from '../../src/core/explain/failover-chain.ts';
 import type { ClusterView, KornakCapabilities, MemberData } from '../../src/core/model/cluster.ts';
-import type { JsonRecord } from '../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../src/core/basics/json-record.ts';
 import type { OperationRecord } from '../../src/core/operations/record.ts';
 import { BACKUP_ERRORS } from '../../src/errors/features/backup.ts';
 import type { Problem } from '../../src/errors/problem.ts';

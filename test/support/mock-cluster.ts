@@ -1,6 +1,6 @@
 // A cluster in memory for the tests of the dashboard and the operations: its keys in etcd, and its members' REST APIs.
 import type { ApiCall, ApiReply } from '../../src/api/client.ts';
-import type { JsonRecord } from '../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../src/core/basics/json-record.ts';
 import { sessionSource } from '../../src/features/dashboard/cli/local-dashboard.ts';
 import type { DashboardSource } from '../../src/features/dashboard/source.ts';
 import { Refusal } from '../../src/system/refusal.ts';

@@ -2,7 +2,7 @@
 import { scryptSync } from 'node:crypto';
 import { onTestFinished } from 'vitest';
 import type { DashboardUser } from '../../src/config/features/dashboard.ts';
-import type { JsonRecord } from '../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../src/core/basics/json-record.ts';
 import { Redacted } from '../../src/core/model/redacted.ts';
 import type { AlertsStatus } from '../../src/features/alerts/status.ts';
 import { emptyStatus } from '../../src/features/backup/report.ts';

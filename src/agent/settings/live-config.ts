@@ -6,9 +6,9 @@ import type { LocalConfig } from '../../config/local-config.ts';
 import { serverLayer, withServerLayer } from '../../config/sources/server-layer.ts';
 import { READ_AT_START } from '../../config/settings/catalog.ts';
 import { postgresqlOf, withShared } from '../../config/sources/with-shared.ts';
-import { differs } from '../../core/model/changed.ts';
+import { differs } from '../../core/basics/changed.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { type ConfigMove, movedPath } from '../../system/upgrade-file.ts';
 

@@ -5,7 +5,7 @@ import type { SettingsStatus } from '../../core/model/cluster.ts';
 import type { LocalPostgres } from '../../core/model/local-postgres.ts';
 import { known } from '../../core/model/seen.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
-import { type Turn, turnOf } from '../../core/settings/settings-trial.ts';
+import { type Turn, turnOf } from '../../core/config-change/settings-trial.ts';
 import { AGENT_ERRORS } from '../../errors/agent.ts';
 import { problemFields } from '../../errors/problem.ts';
 import type { Log } from '../../ports/log.ts';

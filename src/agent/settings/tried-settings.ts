@@ -1,7 +1,7 @@
 // Tracks which configured settings have passed a test on this member. PostgreSQL gets only those.
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { trialLineToText, type TrialLine } from '../../core/settings/settings-trial.ts';
+import { trialLineToText, type TrialLine } from '../../core/config-change/settings-trial.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { AGENT_ERRORS } from '../../errors/agent.ts';
 import type { Log } from '../../ports/log.ts';

@@ -1,6 +1,6 @@
 // The body of some errors is fixed by compatibility with Patroni. This header carries the reason, as JSON in printable ASCII.
 import { recordFromJson, textField } from '../../core/layout/fields.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import type { ErrorCode, Problem } from '../../errors/problem.ts';
 
 const CHARS_MAX = 600;

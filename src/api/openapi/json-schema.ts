@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { NAMED_SCHEMAS } from './schemas.ts';
 
 export type JsonSchema = JsonRecord;

@@ -1,6 +1,6 @@
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
-import { tooManyStandbys } from '../../core/settings/too-many-standbys.ts';
+import { tooManyStandbys } from '../../core/config-change/too-many-standbys.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { RuntimeApi, RequestOutcome } from '../../ports/runtime-api.ts';

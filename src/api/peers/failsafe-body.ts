@@ -1,5 +1,5 @@
 // The bodies of POST and DELETE /failsafe: Patroni's fields, plus Kornak's under `kornak`.
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { lsn, type Lsn } from '../../core/model/lsn.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import type { Problem } from '../../errors/problem.ts';

@@ -1,6 +1,6 @@
 import { countFrom, fieldOf, lsnField, recordField, recordFromJson, textField } from '../../core/layout/fields.ts';
-import { isRecord } from '../../core/model/json-record.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import type { Tags } from '../../core/model/cluster.ts';
 import type { PeerAnswer, PeerStatus } from '../../core/model/observation.ts';
 import { seen } from '../../core/model/seen.ts';

@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { compactJson } from '../../core/layout/compact-json.ts';
 import type { AuditedRequest, AuditEntry } from '../../core/model/audit-entry.ts';
-import { changedPaths } from '../../core/settings/changed-paths.ts';
+import { changedPaths } from '../../core/config-change/changed-paths.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import type { Log } from '../../ports/log.ts';
 import { Allowance } from '../http/allowance.ts';

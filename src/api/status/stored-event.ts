@@ -1,6 +1,6 @@
 import type { StoredEvent } from '../../core/explain/failover-chain.ts';
 import { textField } from '../../core/layout/fields.ts';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 
 /** Sorted by time, without duplicates. Invalid entries are skipped, because etcd can hold anything. */
 export function storedEventsOf(lists: readonly (readonly unknown[])[]): readonly StoredEvent[] {

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withPath } from '../../api/client.ts';
 import type { Member } from '../../core/model/cluster.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { callAgent } from '../call-agent.ts';
 import { documentOf } from '../call-member.ts';
 import { noSuchCluster, tryRead } from '../read-cluster.ts';

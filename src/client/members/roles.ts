@@ -1,8 +1,8 @@
 // What a member does and may do, for operations and health checks. The functions accept a member's key in etcd, its status, or a
 // host of a cluster file. An election also compares WAL positions, which is decided in core.
-import { slotNameOf } from '../../core/layout/slot-name.ts';
+import { slotNameOf } from '../../core/basics/slot-name.ts';
 import type { ClusterView, KornakCapabilities, Member } from '../../core/model/cluster.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { allowsSite, siteOf, sitePolicyOf } from '../../core/model/sites.ts';
 import { isNeverSync } from '../../core/model/sync-tags.ts';
 import { flagOf, isNeverLeader } from '../../core/model/tags.ts';

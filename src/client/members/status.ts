@@ -1,7 +1,7 @@
 // Decodes the status document of `GET /patroni` and the health checks. Any version of Patroni or Kornak may have written it.
 import { peerFields, type ReportedWork, workIn } from '../../api/peers/peer-status.ts';
 import { countField, recordField, recordsField, textField } from '../../core/layout/fields.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import type { Lsn } from '../../core/model/lsn.ts';
 import type { PeerStatus } from '../../core/model/observation.ts';
 

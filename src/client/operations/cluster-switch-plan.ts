@@ -13,7 +13,7 @@ import {
 } from '../../core/cluster-switch/review.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import { type ClusterSwitch, refusalDuringSwitch } from '../../core/model/cluster-switch.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { comparePositions, lsn } from '../../core/model/lsn.ts';
 import { durationText, sizeText } from '../../core/model/units.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';

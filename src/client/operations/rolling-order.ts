@@ -1,6 +1,6 @@
 // Chooses the next step of a rolling restart. It depends only on the members' state, so that another run can resume at
 // any point.
-import { type JsonRecord, isRecord } from '../../core/model/json-record.ts';
+import { type JsonRecord, isRecord } from '../../core/basics/json-record.ts';
 
 export interface MemberState {
   readonly name: string;

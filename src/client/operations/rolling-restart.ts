@@ -2,7 +2,7 @@
 // still has that start time needs a restart, so another process can resume the run at any point.
 import { recordFromJson, textField } from '../../core/layout/fields.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { failoverPriority } from '../../core/model/tags.ts';
 import { type Hold, holdFor } from '../../core/operations/holds.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';

@@ -1,7 +1,7 @@
 // What a change of primary would not preserve. These are warnings: a failed check never stops an operation.
 import { z } from 'zod';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
-import { oneLine } from '../../core/layout/one-line.ts';
+import { oneLine } from '../../core/basics/one-line.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { slotsAtRisk } from '../../core/model/slot-risks.ts';
 import { sizeText } from '../../core/model/units.ts';

@@ -1,7 +1,7 @@
 // Finds out which of PgBouncer's clients a planned stop of the primary did not hold. The leader records that as events.
 import { storedEventsOf } from '../../api/status/stored-event.ts';
 import type { StoredEvent } from '../../core/explain/failover-chain.ts';
-import { oneLine } from '../../core/layout/one-line.ts';
+import { oneLine } from '../../core/basics/one-line.ts';
 import { HOLD_INCOMPLETE } from '../../core/operations/leader-change.ts';
 import type { Warning } from '../../errors/problem.ts';
 import type { Client } from '../client.ts';

@@ -1,7 +1,7 @@
 // What the verdict on planned work is based on. It is plain data without secrets, so setup can read it on a node and judge it elsewhere.
 import { type ShownMember, shownMembers } from '../../api/status/cluster-document.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import type { Client } from '../client.ts';

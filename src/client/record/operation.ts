@@ -1,5 +1,5 @@
 // What the code that runs a long operation sees of its record.
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import type { TaskProgress } from '../../core/model/task.ts';
 import { type Candidate, conflictProblem } from '../../core/operations/admission.ts';
 import type { OperationRecord } from '../../core/operations/record.ts';

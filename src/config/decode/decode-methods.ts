@@ -1,5 +1,5 @@
 import { parameterText } from '../../core/settings/parameter-text.ts';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { valueAt } from '../sources/config-document.ts';
 import type { Path } from '../finding.ts';

@@ -1,5 +1,5 @@
 // The items of `kornak.alerts.channels`.
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { refuse, warn } from '../report.ts';
 import {

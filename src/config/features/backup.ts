@@ -1,4 +1,4 @@
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { integerFromText } from '../../core/settings/quantity.ts';
 import { refuse } from '../report.ts';
 import { InvalidValue, kind, plainSection, section, type ValuesOf } from '../settings/declaration.ts';

@@ -1,4 +1,4 @@
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { refuse } from '../report.ts';
 import { below, InvalidValue, kind, type Place, plainSection } from '../settings/declaration.ts';

@@ -1,5 +1,5 @@
 // Combines a feature's settings from /config and from the local file, and checks what is about to be written to /config.
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { formatFinding, type Path } from '../finding.ts';

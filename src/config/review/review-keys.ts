@@ -1,4 +1,4 @@
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { locate, valueAt } from '../sources/config-document.ts';
 import { isMethodSection } from '../decode/decode-methods.ts';

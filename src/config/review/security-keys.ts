@@ -1,5 +1,5 @@
 // An ignored security setting leaves something unprotected, so an unknown key that looks like one gets a warning of its own.
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 
 export const UNKNOWN_SECURITY_KEY = 'SECURITY: this unknown key looks like a security setting and is NOT in effect';
 

@@ -1,4 +1,4 @@
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { maskedKey } from '../../core/settings/mask.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { NAMED_MAX } from './first-few.ts';

@@ -1,4 +1,4 @@
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { withoutFinalBreaks } from '../../core/settings/parameter-text.ts';
 import { warn } from '../report.ts';
 import { below, kind, type Place, section, type ValuesOf } from '../settings/declaration.ts';

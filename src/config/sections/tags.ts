@@ -1,5 +1,5 @@
 import type { Tags, TagValue } from '../../core/model/cluster.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { warn } from '../report.ts';
 import { below, kind, type LocalInfo, type Place } from '../settings/declaration.ts';

@@ -1,5 +1,5 @@
 // How a setting of a member's file is declared. The declarations themselves are in ../sections.
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import type { SettingInfo } from '../../core/settings/declaration.ts';
 import { isSecretPath } from '../../core/settings/mask.ts';
 import type { Path } from '../finding.ts';

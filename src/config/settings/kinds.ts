@@ -1,6 +1,6 @@
 // The value types of a member's file. An invalid value is an error: the agent does not start, or keeps its current configuration.
 import { resolve } from 'node:path';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { durationMsFromText, integerFromText } from '../../core/settings/quantity.ts';

@@ -1,5 +1,5 @@
 // Masks the settings of a member's file that are declared as secret.
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import { HIDDEN, maskedKey } from '../../core/settings/mask.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';

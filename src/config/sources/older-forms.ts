@@ -1,5 +1,5 @@
 import { mergePatch } from '../../core/settings/merge-patch.ts';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 
 /** Moves keys from their positions in early Patroni versions, which some images still use, to their current positions. */

@@ -1,6 +1,6 @@
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { integerFromText } from '../../core/settings/quantity.ts';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import type { VariableKind } from './environment-variables.ts';
 import { readYaml } from '../yaml/yaml-file.ts';
 

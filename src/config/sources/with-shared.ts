@@ -1,5 +1,5 @@
 // Merges the `postgresql` section of the dynamic configuration with a member's own. A local key replaces the dynamic one entirely.
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { type ConfigDocument, mapAt } from './config-document.ts';
 import { decodeLocalConfig } from '../decode/decode-local-config.ts';

@@ -1,4 +1,4 @@
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { withoutFinalBreaks } from '../../core/settings/parameter-text.ts';
 
 /** Options for one of PostgreSQL's programs as the configuration lists them, turned into arguments. */

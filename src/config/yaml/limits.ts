@@ -1,5 +1,5 @@
 // Limits on a configuration. They bound the time that any input can take, and docs/operate/configuration.md states them.
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 
 /** Bytes of one file. */
 export const LENGTH_MAX = 1024 * 1024;

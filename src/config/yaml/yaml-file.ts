@@ -1,5 +1,5 @@
 import { LineCounter } from 'yaml';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { type Finding, finding, type Location } from '../finding.ts';
 import { indentContinuations } from './indent-continuations.ts';

@@ -1,12 +1,12 @@
 // Whether two clusters can exchange their roles, and how the source will follow the target.
 import { CLUSTER_SWITCH_ERRORS } from '../../errors/cluster-switch.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { upstreamOf } from '../decide/replica/upstream.ts';
+import { upstreamOf } from '../topology/upstream.ts';
 import { leaderMember } from '../layout/decode-cluster.ts';
-import { slotNameOf } from '../layout/slot-name.ts';
+import { slotNameOf } from '../basics/slot-name.ts';
 import { type ClusterSwitch, SWITCH_CAPABILITY, switchOf } from '../model/cluster-switch.ts';
 import type { ClusterView } from '../model/cluster.ts';
-import { isRecord, type JsonRecord } from '../model/json-record.ts';
+import { isRecord, type JsonRecord } from '../basics/json-record.ts';
 import { unfinishedRestore } from '../model/restore.ts';
 import { isNeverLeader } from '../model/tags.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../settings/dynamic-config.ts';

@@ -2,10 +2,10 @@
 // The target's record decides the outcome, and the source's record only ever follows it.
 import { CLUSTER_SWITCH_ERRORS } from '../../errors/cluster-switch.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { upstreamOf } from '../decide/replica/upstream.ts';
+import { upstreamOf } from '../topology/upstream.ts';
 import { type ClusterSwitch, switchOf, unfinishedSwitch, withStandbySection } from '../model/cluster-switch.ts';
 import type { ClusterView } from '../model/cluster.ts';
-import type { JsonRecord } from '../model/json-record.ts';
+import type { JsonRecord } from '../basics/json-record.ts';
 import { comparePositions, type WalPosition } from '../model/lsn.ts';
 import { withPermanentSlot } from '../settings/slot-settings.ts';
 import type { SwitchReport } from './report.ts';

@@ -1,5 +1,5 @@
 // Decides when the user's callbacks run. They follow the observed state, so a change is reported once, whatever caused it.
-import { changed } from '../model/changed.ts';
+import { changed } from '../basics/changed.ts';
 import type { CallbackCall, CallbackRole, CallbacksCalled } from '../model/callback.ts';
 import type { PostmasterId } from '../model/local-postgres.ts';
 import type { Context } from './context.ts';

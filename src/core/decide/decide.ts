@@ -1,6 +1,5 @@
-import { revised } from '../model/changed.ts';
 import type { ClusterEvent } from '../model/event.ts';
-import type { Memory } from '../model/memory.ts';
+import { type Memory, revised } from '../model/memory.ts';
 import type { Observation } from '../model/observation.ts';
 import type { Decision, PeerAddress, Plan } from '../model/plan.ts';
 import { callbacksDue } from './callbacks.ts';

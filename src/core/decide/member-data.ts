@@ -26,7 +26,7 @@ import { SUCCESSOR_CHECK_CAPABILITY } from '../model/successor-check.ts';
 import { checkReport } from './server/successor-check.ts';
 import { machineHandoverReport } from './server/machine-fault.ts';
 import { crashEndOf, slotReportOf } from './slots/note-slots.ts';
-import { KEEPS_BACKUPS_CAPABILITY } from '../settings/kept-backups.ts';
+import { KEEPS_BACKUPS_CAPABILITY } from '../config-change/kept-backups.ts';
 
 /** The protocol version and features that this member announces to the others. */
 const CAPABILITIES = {

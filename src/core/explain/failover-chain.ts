@@ -2,7 +2,7 @@
 // recorded are left out, never guessed.
 import type { AuditedRequest } from '../model/audit-entry.ts';
 import { fieldOf } from '../layout/fields.ts';
-import type { JsonRecord } from '../model/json-record.ts';
+import type { JsonRecord } from '../basics/json-record.ts';
 
 /** An event as a member recorded it. Kinds and evidence that this version does not know are preserved. */
 export interface StoredEvent {

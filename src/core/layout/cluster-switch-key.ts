@@ -1,5 +1,5 @@
 import { type ClusterSwitch, SWITCH_PHASES } from '../model/cluster-switch.ts';
-import { isRecord, type JsonRecord } from '../model/json-record.ts';
+import { isRecord, type JsonRecord } from '../basics/json-record.ts';
 import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
 import { lsnField, recordFromJson, textField, timelineFrom } from './fields.ts';

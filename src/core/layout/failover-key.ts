@@ -2,7 +2,7 @@ import type { FailoverRequest } from '../model/cluster.ts';
 import { compactJson, parseJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
 import { fieldOf, textField } from './fields.ts';
-import { isRecord } from '../model/json-record.ts';
+import { isRecord } from '../basics/json-record.ts';
 
 /** Old tools write `leader:candidate`, either of which may be empty. */
 const LEGACY = /^\s*([^\s:"{}[\]]*)\s*:\s*([^\s:"{}[\]]*)\s*$/;

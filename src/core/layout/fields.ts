@@ -1,5 +1,5 @@
 // Reads individual fields of values in etcd. An invalid field is treated as absent.
-import { isRecord, type JsonRecord } from '../model/json-record.ts';
+import { isRecord, type JsonRecord } from '../basics/json-record.ts';
 import { type Lsn, lsn } from '../model/lsn.ts';
 import { parseJson } from './compact-json.ts';
 

@@ -1,9 +1,9 @@
 // The fields about fitness in a member's key. An entry of an unknown kind comes from a later version, and is ignored.
 import type { KornakCapabilities } from '../model/cluster.ts';
 import { type Concern, CONCERN_KINDS, LOGIN_CAUSES, LOGIN_PURPOSES, type RefusedLogin } from '../model/fitness.ts';
-import type { JsonRecord } from '../model/json-record.ts';
+import type { JsonRecord } from '../basics/json-record.ts';
 import { countField, fieldOf, recordField, recordsField, textField } from './fields.ts';
-import { oneLine } from './one-line.ts';
+import { oneLine } from '../basics/one-line.ts';
 import { PROVIDERS } from '../model/collations.ts';
 import { CHECK_KINDS } from '../model/successor-check.ts';
 

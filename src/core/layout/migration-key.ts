@@ -1,4 +1,4 @@
-import { isRecord } from '../model/json-record.ts';
+import { isRecord } from '../basics/json-record.ts';
 import { type Migration, MIGRATION_PHASES } from '../model/migration.ts';
 import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';

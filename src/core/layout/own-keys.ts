@@ -5,7 +5,7 @@ import type { Readiness } from '../model/readiness.ts';
 import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
 import { countField, fieldOf, lsnField, recordFromJson, textField, timelineFrom } from './fields.ts';
-import type { JsonRecord } from '../model/json-record.ts';
+import type { JsonRecord } from '../basics/json-record.ts';
 import { positionField, positionFields, walEvidenceFields, walEvidenceIn } from './wal-fields.ts';
 
 export function decodeTerm(text: string): Decoded<TermRecord | undefined> {

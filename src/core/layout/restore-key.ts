@@ -1,4 +1,4 @@
-import { isRecord } from '../model/json-record.ts';
+import { isRecord } from '../basics/json-record.ts';
 import { RESTORE_PHASES, type Restored, type RestoreRecord, type RestoreRun } from '../model/restore.ts';
 import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';

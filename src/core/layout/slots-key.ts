@@ -1,5 +1,5 @@
 // The formats of `kornak/slots`, and of the slot report in a member's key.
-import { isRecord, type JsonRecord } from '../model/json-record.ts';
+import { isRecord, type JsonRecord } from '../basics/json-record.ts';
 import type { WalPosition } from '../model/lsn.ts';
 import type { SlotReport } from '../model/logical-slot.ts';
 import { DROP_CAUSES, GAP_CAUSES, type RecordedSlot, type SlotGap, type SlotRecord } from '../model/slot-record.ts';
@@ -16,7 +16,7 @@ import {
   textField,
   timelineFrom,
 } from './fields.ts';
-import { isSlotName } from './slot-name.ts';
+import { isSlotName } from '../basics/slot-name.ts';
 
 export function encodeSlotRecord({ leader, timeline, slots, gaps, dropped }: SlotRecord): string {
   return compactJson({

@@ -3,8 +3,7 @@ import type { Lsn } from '../model/lsn.ts';
 import { compactJson, parseJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
 import { fieldOf, isList, lsnField, lsnFrom, recordFromJson, textField } from './fields.ts';
-import type { JsonRecord } from '../model/json-record.ts';
-import { isRecord } from '../model/json-record.ts';
+import { isRecord, type JsonRecord } from '../basics/json-record.ts';
 
 export const NO_STATUS: ClusterStatus = { optime: undefined, slots: {}, retainSlots: [] };
 

@@ -2,7 +2,7 @@
 import type { WalPosition } from '../model/lsn.ts';
 import type { WalEvidence } from '../model/cluster.ts';
 import { WAL_STATES, type WalReport } from '../model/wal-report.ts';
-import { isRecord, type JsonRecord } from '../model/json-record.ts';
+import { isRecord, type JsonRecord } from '../basics/json-record.ts';
 import { countField, fieldOf, lsnField, textField } from './fields.ts';
 
 export function positionFields(position: WalPosition | undefined): JsonRecord | undefined {

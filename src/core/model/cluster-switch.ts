@@ -1,7 +1,7 @@
 // A switchover between two clusters, as each of them stores it in `kornak/cluster-switch`.
 import { CLUSTER_SWITCH_ERRORS } from '../../errors/cluster-switch.ts';
 import type { Problem } from '../../errors/problem.ts';
-import type { JsonRecord } from './json-record.ts';
+import type { JsonRecord } from '../basics/json-record.ts';
 import type { WalPosition } from './lsn.ts';
 
 /**

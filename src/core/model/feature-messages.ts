@@ -1,6 +1,6 @@
 // What the agent and the feature host tell each other. Everything here is plain JSON.
 import type { MemberData } from './cluster.ts';
-import type { JsonRecord } from './json-record.ts';
+import type { JsonRecord } from '../basics/json-record.ts';
 
 export interface FeatureRequest {
   readonly feature: string;

@@ -1,4 +1,4 @@
-import { NO_SLOT_MEMORY, type SlotMemory } from '../slots/slot-memory.ts';
+import { NO_SLOT_MEMORY, type SlotMemory } from './memory/slots.ts';
 import { type CallbacksCalled, NO_CALLBACKS_CALLED } from './callback.ts';
 import { type CrashMemory, INITIAL_CRASH_MEMORY } from './memory/crash.ts';
 import { type ElectionMemory, INITIAL_ELECTION_MEMORY } from './memory/election.ts';
@@ -12,6 +12,7 @@ import { INITIAL_STORE_MEMORY, type StoreMemory } from './memory/store.ts';
 import { INITIAL_SYNC_MEMORY, type SyncMemory } from './memory/sync.ts';
 import type { RuleId } from './rule.ts';
 import { INITIAL_WAL_MEMORY, type WalMemory } from './memory/wal.ts';
+import { differs } from '../basics/changed.ts';
 
 /**
  * What the core remembers between cycles. Only the core writes it; the runtime passes it on. All times are boot-clock times.
@@ -58,4 +59,9 @@ export function initialMemory(nowMs: number): Memory {
     jobRule: undefined,
     holdOffMs: 0,
   };
+}
+
+/** `changed` for the large `Memory` record. A spread that only ever copies one shape is six times as fast. */
+export function revised(before: Memory, changes: Partial<Memory>): Memory {
+  return differs(before, changes) ? { ...before, ...changes } : before;
 }

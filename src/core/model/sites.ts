@@ -1,20 +1,9 @@
 // A site is a group of members that can fail together, such as a rack, a zone or a data center.
+import type { CrossSitePolicy } from '../settings/cross-site-policy.ts';
 
 interface Placed {
   readonly site?: string | undefined;
 }
-
-export const CROSS_SITE_POLICIES = [
-  'any',
-  'local_only',
-  'remote_only',
-  'prefer_local',
-  'prefer_remote',
-  'balanced',
-] as const;
-
-/** `synchronous_cross_site`. */
-export type CrossSitePolicy = (typeof CROSS_SITE_POLICIES)[number];
 
 /** Where a primary takes its synchronous standbys from. */
 export interface SitePolicy {

@@ -1,4 +1,4 @@
-import type { JsonRecord } from './json-record.ts';
+import type { JsonRecord } from '../basics/json-record.ts';
 import { flagOf } from './tags.ts';
 
 const PRIORITY_DEFAULT = 1;

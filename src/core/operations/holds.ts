@@ -1,7 +1,7 @@
 // The alerts that each phase of planned work causes by design. An operation stores the hold of its current phase in its record, so that
 // a member that does not know the phase still respects it. The catalog of conditions names the alerts that nothing can hold back.
 import { countField, isList } from '../layout/fields.ts';
-import { isRecord } from '../model/json-record.ts';
+import { isRecord } from '../basics/json-record.ts';
 
 interface Phase {
   /** Held whichever member they are about. */

@@ -1,7 +1,6 @@
 import type { HistoryEntry } from '../model/cluster.ts';
 import type { ControlData, DataDirectory } from '../model/local-postgres.ts';
-import type { Lsn, WalPosition } from '../model/lsn.ts';
-import { lsnToText } from '../model/lsn.ts';
+import { type Lsn, lsnToText, type WalPosition } from '../model/lsn.ts';
 
 /** Where the local WAL ends, and whether it ends with a primary's clean shutdown. */
 export interface LocalEnd {

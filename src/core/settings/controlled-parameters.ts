@@ -1,6 +1,6 @@
 // PostgreSQL parameters that must be equal on all members, or that the agent depends on. Only the dynamic configuration sets them,
 // within limits. Most are passed on the command line, where nothing can override them.
-import { versionFacts } from '../model/major-versions.ts';
+import { versionFacts } from '../basics/major-versions.ts';
 import { booleanFromWord } from './boolean-word.ts';
 import { integerFromText } from './quantity.ts';
 

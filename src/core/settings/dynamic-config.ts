@@ -1,4 +1,4 @@
-import { isRecord } from '../model/json-record.ts';
+import { isRecord } from '../basics/json-record.ts';
 import { readSettings, type ValuesOf } from './declaration.ts';
 import { DYNAMIC_SETTINGS } from './dynamic-settings.ts';
 import type { SettingMap, SettingReader } from './read-settings.ts';

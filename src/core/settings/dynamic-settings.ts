@@ -1,7 +1,7 @@
 // Every setting of the dynamic configuration (/config in etcd, and bootstrap.dcs). All of them take effect when they change.
 // To add one, add an entry here and run `npm run generate`. The entry's name becomes a field of DynamicConfig.
-import { isRecord } from '../model/json-record.ts';
-import { CROSS_SITE_POLICIES, type CrossSitePolicy } from '../model/sites.ts';
+import { isRecord } from '../basics/json-record.ts';
+import { CROSS_SITE_POLICIES, type CrossSitePolicy } from './cross-site-policy.ts';
 import { booleanFromWord } from './boolean-word.ts';
 import type { Settings } from './declaration.ts';
 import { duration, flag, integer, lines, optionalDuration, optionalFlag, seconds } from './dynamic-kinds.ts';

@@ -1,4 +1,4 @@
-import { changed } from '../model/changed.ts';
+import { changed } from '../basics/changed.ts';
 import type { DynamicConfig } from './dynamic-config.ts';
 import { leaderTtlMsMax } from './leader-ttl.ts';
 

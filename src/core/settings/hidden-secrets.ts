@@ -1,6 +1,6 @@
 // Masks the secrets in a configuration, and restores them when an edited copy is written back.
 import { HIDDEN, isStorageKey, masked } from './mask.ts';
-import { isRecord } from '../model/json-record.ts';
+import { isRecord } from '../basics/json-record.ts';
 import type { SettingMap } from './read-settings.ts';
 
 /** Narrower than the pattern for messages, because tools compare the configuration they read with the one they want. */

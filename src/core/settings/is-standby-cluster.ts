@@ -1,4 +1,4 @@
-import { isRecord } from '../model/json-record.ts';
+import { isRecord } from '../basics/json-record.ts';
 import type { SettingMap } from './read-settings.ts';
 
 /** Whether the document configures a standby cluster. */

@@ -1,4 +1,4 @@
-import { isRecord } from '../model/json-record.ts';
+import { isRecord } from '../basics/json-record.ts';
 import type { SettingProblem } from './setting-problem.ts';
 
 export type SettingMap = Readonly<Record<string, unknown>>;

@@ -1,4 +1,4 @@
-import { oneLine } from '../layout/one-line.ts';
+import { oneLine } from '../basics/one-line.ts';
 import { isSecretPath, maskedForMessage, maskedKey } from './mask.ts';
 
 /** A problem with one value of a configuration document. The caller adds the file position. */

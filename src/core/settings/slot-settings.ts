@@ -1,5 +1,5 @@
-import { isSlotName } from '../layout/slot-name.ts';
-import { isRecord } from '../model/json-record.ts';
+import { isSlotName } from '../basics/slot-name.ts';
+import { isRecord } from '../basics/json-record.ts';
 import type { Settings, ValuesOf } from './declaration.ts';
 import { duration, flag } from './dynamic-kinds.ts';
 import { note, type SettingMap, type SettingReader, valueOf } from './read-settings.ts';

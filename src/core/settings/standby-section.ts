@@ -1,9 +1,9 @@
-import { slotNameOf } from '../layout/slot-name.ts';
+import { slotNameOf } from '../basics/slot-name.ts';
 import { readSettings, type Setting, type Settings, type ValuesOf } from './declaration.ts';
 import { isStandbyCluster } from './is-standby-cluster.ts';
 import { parameterText } from './parameter-text.ts';
 import { integerFromText } from './quantity.ts';
-import { isRecord } from '../model/json-record.ts';
+import { isRecord } from '../basics/json-record.ts';
 import { note, readerBelow, type SettingReader, valueOf } from './read-settings.ts';
 
 const DEFAULT_PORT = 5432;

@@ -2,6 +2,7 @@
 import type { Slot } from '../model/local-postgres.ts';
 import type { Lsn } from '../model/lsn.ts';
 import type { DropCause } from '../model/slot-record.ts';
+import type { SlotStall, SlotStalls } from '../model/memory/slots.ts';
 
 /** A subscriber needs up to `wal_receiver_timeout`, a minute by default, to notice that its primary is gone. */
 const IDLE_MS = 70_000;
@@ -12,16 +13,6 @@ const WORTH_DROPPING_BYTES = 128 * 2 ** 20;
 /** PostgreSQL's emergency vacuum starts at 1.6 billion, and writes stop at 2.1 billion. */
 const XMIN_AGE_MAX = 1_500_000_000;
 const CONNECTED_WRAPAROUND_MS = 3_600_000;
-
-/** Since when a slot has had WAL to read, without its consumer confirming any. */
-export interface SlotStall {
-  readonly lsn: Lsn;
-  readonly sinceMs: number;
-  /** The primary's position at that time. */
-  readonly flushLsn: Lsn;
-}
-
-export type SlotStalls = ReadonlyMap<string, SlotStall>;
 
 interface Server {
   readonly slots: readonly Slot[];

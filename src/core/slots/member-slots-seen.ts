@@ -1,11 +1,6 @@
-import { slotNameOf } from '../layout/slot-name.ts';
+import { slotNameOf } from '../basics/slot-name.ts';
 import { isNostream, type Topology } from '../topology/whom-to-follow.ts';
-
-/** When the leader last saw each member whose slot it keeps, by slot name. Valid for one term. */
-export interface MemberSlotsSeen {
-  readonly term: number;
-  readonly atMs: Readonly<Record<string, number>>;
-}
+import type { MemberSlotsSeen } from '../model/memory/slots.ts';
 
 export interface MemberObservation {
   readonly term: number;

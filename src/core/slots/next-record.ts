@@ -1,5 +1,5 @@
 // Derives `kornak/slots` from its stored value and the primary's slots.
-import { slotNameOf } from '../layout/slot-name.ts';
+import { slotNameOf } from '../basics/slot-name.ts';
 import type { PrimaryStatus, Slot } from '../model/local-postgres.ts';
 import {
   GAP_TEXT,
@@ -15,7 +15,7 @@ import { carriesSlots, isFeedSlot, isUsableFeedSlot } from './carried-slots.ts';
 import { isIdle, lastingStall, slotsToGiveUp } from './idle-slots.ts';
 import { isIgnored } from './plan-slots.ts';
 import { type GapEvidence, judgedGap } from './possible-gaps.ts';
-import type { SlotMemory } from './slot-memory.ts';
+import type { SlotMemory } from '../model/memory/slots.ts';
 
 const DROPPED_MAX = 64;
 const GAPS_MAX = 256;

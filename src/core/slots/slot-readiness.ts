@@ -1,20 +1,5 @@
 import type { Slot } from '../model/local-postgres.ts';
-
-/**
- * Whether a standby's copied logical slots are usable. A copy can be decoded from only if the leader has retained the
- * catalog rows that it needs from the start. The slot file does not show that.
- */
-export interface SlotReadiness {
-  /** A new term or a server restart resets the state. */
-  readonly term: number;
-  readonly startedAt: string;
-  /** By slot: the `catalog_xmin` of the leader's slot when the leader was first seen to retain rows for this standby. */
-  readonly floors: Readonly<Record<string, number>>;
-  /** Usable after a failover. */
-  readonly ready: readonly string[];
-  /** Not known to be usable. */
-  readonly unready: readonly string[];
-}
+import type { SlotReadiness } from '../model/memory/slots.ts';
 
 export interface ReadinessInput {
   readonly term: number;

@@ -1,4 +1,4 @@
-import { slotNameOf } from '../layout/slot-name.ts';
+import { slotNameOf } from '../basics/slot-name.ts';
 import { parseSyncNames } from '../sync/sync-names.ts';
 
 /**

@@ -1,8 +1,8 @@
-import { slotNameOf } from '../layout/slot-name.ts';
+import { slotNameOf } from '../basics/slot-name.ts';
 import type { ClusterStatus } from '../model/cluster.ts';
 import type { Slot } from '../model/local-postgres.ts';
 import type { Lsn } from '../model/lsn.ts';
-import type { MemberSlotsSeen } from './member-slots-seen.ts';
+import type { MemberSlotsSeen } from '../model/memory/slots.ts';
 import { keepsAllMemberSlots, type SlotContext } from './wanted-slots.ts';
 
 /** The leader's /status. The other members advance their slots to these positions. */

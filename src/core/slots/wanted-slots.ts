@@ -1,4 +1,4 @@
-import { slotNameOf } from '../layout/slot-name.ts';
+import { slotNameOf } from '../basics/slot-name.ts';
 import type { ClusterStatus, Member } from '../model/cluster.ts';
 import { type Lsn, maxLsn } from '../model/lsn.ts';
 import { isNeverLeader } from '../model/tags.ts';

@@ -2,7 +2,7 @@
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { HA_ERRORS } from '../../errors/ha.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { slotNameOf } from '../layout/slot-name.ts';
+import { slotNameOf } from '../basics/slot-name.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { unfinishedRestore } from '../model/restore.ts';
 import type { RuleId } from '../model/rule.ts';

@@ -1,6 +1,6 @@
 // Finds synchronous standbys that make commits wait while another standby keeps up (docs/adr/0041). Standbys are only compared with
 // each other, so load that slows all of them changes nothing.
-import { changed } from '../model/changed.ts';
+import { changed } from '../basics/changed.ts';
 import type { Lsn } from '../model/lsn.ts';
 import type { Laggard, LagWatch, StandbyLag } from '../model/memory/sync.ts';
 

@@ -1,6 +1,6 @@
 // Whether a member would find a synchronous standby if it were the primary.
 import type { ClusterView, Member } from '../model/cluster.ts';
-import type { JsonRecord } from '../model/json-record.ts';
+import type { JsonRecord } from '../basics/json-record.ts';
 import { allowsSite, sitePolicyOf } from '../model/sites.ts';
 import { isNeverSync } from '../model/sync-tags.ts';
 import type { DynamicConfig } from '../settings/dynamic-config.ts';

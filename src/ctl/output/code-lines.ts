@@ -1,4 +1,4 @@
-import { oneLine } from '../../core/layout/one-line.ts';
+import { oneLine } from '../../core/basics/one-line.ts';
 import type { Warning } from '../../errors/problem.ts';
 
 /** From a member's response or event. Patroni and older releases send neither field. */

@@ -1,4 +1,4 @@
-import { oneLine } from '../../core/layout/one-line.ts';
+import { oneLine } from '../../core/basics/one-line.ts';
 
 /** A spreadsheet would evaluate it. A negative number is only a number. */
 const FORMULA = /^(?!-\d+(?:\.\d+)?(?:e[+-]?\d+)?$)\s*[=+\-@]/;

@@ -1,5 +1,5 @@
 import { spacedJson } from '../../core/layout/compact-json.ts';
-import { oneLine } from '../../core/layout/one-line.ts';
+import { oneLine } from '../../core/basics/one-line.ts';
 import { csvText } from './csv.ts';
 import type { Format } from './format.ts';
 import { type Column, prettyTable } from './pretty-table.ts';

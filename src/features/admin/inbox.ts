@@ -5,7 +5,7 @@ import { constants, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import type { FeatureRequest } from '../../core/model/feature-messages.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type FileOwner, writeFileIfChanged } from '../../system/write-file.ts';

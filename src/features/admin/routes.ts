@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import type { FeatureRoute } from '../feature.ts';
 import { ok, refused } from '../reply.ts';

@@ -1,5 +1,5 @@
 import { CommanderError, InvalidArgumentError } from 'commander';
-import { oneLine } from '../../core/layout/one-line.ts';
+import { oneLine } from '../../core/basics/one-line.ts';
 import { command, commandGroup, subcommand, type FlagsOf, type InputOf } from '../../ctl/command-definition.ts';
 import type { Flags } from '../../ctl/option-types.ts';
 import { CLUSTER, duration, FORMAT, JSON_OBJECT, MEMBER_URL, parsePort } from '../../ctl/shared-options.ts';

@@ -21,7 +21,7 @@ import { foreignTimelines } from './archive/foreign.ts';
 import { isGood } from './operations/choices.ts';
 import { lossProblem, marksProblem } from './keeping/roster.ts';
 import { allBackupsOf } from '../repository/pgbackrest/info.ts';
-import { olderAgentProblem } from '../../core/settings/kept-backups.ts';
+import { olderAgentProblem } from '../../core/config-change/kept-backups.ts';
 
 export function emptyStatus(member: string): BackupStatus {
   const runs = { last_attempt: null, last_verify: null, last_drill: null, last_successful_drill: null };

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { APPLIED_FILE_NAME } from '../../config/features/backup-commands.ts';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import { HIDDEN } from '../../core/settings/mask.ts';
 import { readIfPresent } from '../../system/write-file.ts';

@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { apiClient } from '../../api/client.ts';
 import { documentOf, failureDetail, statusOf } from '../../client/call-member.ts';
-import { oneLine } from '../../core/layout/one-line.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import { oneLine } from '../../core/basics/one-line.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { CONSUL_ERRORS } from '../../errors/features/consul.ts';
 import { KornakError } from '../../errors/kornak-error.ts';

@@ -3,7 +3,7 @@ import { withPath } from '../../api/client.ts';
 import { addressOf } from '../../api/status/cluster-document.ts';
 import type { FeatureSettings } from '../../config/features/index.ts';
 import type { MemberStatus } from '../../core/model/feature-messages.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 
 export interface ServiceMember extends Pick<MemberStatus, 'role' | 'state'> {
   readonly scope: string;

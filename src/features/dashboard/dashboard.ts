@@ -4,7 +4,7 @@ import { failedRequest } from '../../client/call-member.ts';
 import { callFeature, type FeatureCall } from '../../client/feature-client.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 import type { Member } from '../../core/model/cluster.ts';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';

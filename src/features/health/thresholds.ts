@@ -1,6 +1,6 @@
 // The limits that doctor and the alerts share, so that both report a problem at the same point.
 import type { FeatureSettings } from '../../config/features/index.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { flagOf, isNeverLeader } from '../../core/model/tags.ts';
 import type { ArchiverFacts, DiskFacts } from './facts/member-facts.ts';
 

@@ -1,8 +1,8 @@
 // The members and their replication. A member's own answer is used if there is one, and otherwise its key in etcd.
 import type { MemberStatus } from '../../client/members/status.ts';
-import { slotNameOf } from '../../core/layout/slot-name.ts';
+import { slotNameOf } from '../../core/basics/slot-name.ts';
 import type { ClusterView, MemberData } from '../../core/model/cluster.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import type { Lsn } from '../../core/model/lsn.ts';
 import type { Roster } from './facts/inspection.ts';
 import { isServing, isSilent, isUp, leaderOf, memberIn, type MemberSnapshot, type Snapshot } from './snapshot.ts';

@@ -2,7 +2,7 @@
 import { compactJson } from '../../core/layout/compact-json.ts';
 import type { StoredKey } from '../../core/layout/decode-cluster.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Clock } from '../../ports/clock.ts';

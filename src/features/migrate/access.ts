@@ -9,7 +9,7 @@ import { decodeCluster } from '../../core/layout/decode-cluster.ts';
 import type { Keys } from '../../core/layout/keys.ts';
 import { encodeMigration } from '../../core/layout/migration-key.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import type { Migration } from '../../core/model/migration.ts';
 import { operationKeys } from '../../core/operations/record.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';

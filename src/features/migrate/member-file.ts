@@ -12,7 +12,7 @@ import { YAML_DIALECT } from '../../config/yaml/yaml-dialect.ts';
 import { normalizedText, readYaml } from '../../config/yaml/yaml-file.ts';
 import { yamlFlow, yamlLines } from '../../config/yaml/yaml-text.ts';
 import { textField } from '../../core/layout/fields.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
 import { Refusal } from '../../system/refusal.ts';
 

@@ -3,7 +3,7 @@ import { identifyMembers, namesRunning } from '../../client/members/identify.ts'
 import { unusedDynamicKeys } from '../../config/review/unused-dynamic-keys.ts';
 import { compactJson } from '../../core/layout/compact-json.ts';
 import { isList, textField } from '../../core/layout/fields.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import type { Migration } from '../../core/model/migration.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { settingProblemToText } from '../../core/settings/setting-problem.ts';

@@ -1,4 +1,4 @@
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Feature, FeatureContext, LocalMember } from '../feature.ts';

@@ -1,5 +1,5 @@
 // Formats values for a terminal. Query text, names and log lines come from other people, and must not control it.
-import { oneLine } from '../../core/layout/one-line.ts';
+import { oneLine } from '../../core/basics/one-line.ts';
 import { Refusal } from '../../system/refusal.ts';
 
 /** These reorder the text around them. */

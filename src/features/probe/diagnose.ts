@@ -1,6 +1,6 @@
 // Names the first hop that fails, counted from PostgreSQL outwards: a proxy is not blamed for what fails behind it.
 import { PROBE_NAME } from '../../config/features/probe.ts';
-import { oneLine } from '../../core/layout/one-line.ts';
+import { oneLine } from '../../core/basics/one-line.ts';
 import { PROBE_ERRORS } from '../../errors/features/probe.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { Endpoint } from './endpoints.ts';

@@ -1,5 +1,5 @@
 // The result of a run, as `kornakctl probe`, setup and restore print it.
-import { oneLine } from '../../core/layout/one-line.ts';
+import { oneLine } from '../../core/basics/one-line.ts';
 import { failuresOf, failureText, type ProbeRun } from './status.ts';
 
 export function runLines(run: ProbeRun): readonly string[] {

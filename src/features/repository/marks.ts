@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Shape } from '../../client/endpoint.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
-import { PERIOD_KINDS } from '../../core/settings/kept-backups.ts';
+import { PERIOD_KINDS } from '../../core/config-change/kept-backups.ts';
 import type { KeepReason } from './status.ts';
 
 export const MARKS_ANNOTATION = 'kornak-keep';

@@ -1,7 +1,7 @@
 // The settings with which a member reads the repository of its own cluster, or of another one. Pure.
 import { type BackupSettings, hasRepository } from '../../config/features/backup.ts';
 import { featureSettingsOf, type FeatureSources } from '../../config/features/feature-settings.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { Refusal } from '../../system/refusal.ts';

@@ -2,7 +2,7 @@
 // path may hold overwritten files, or a timeline with the number that the cluster is about to use.
 import { locationOf, subdirectoryAt } from '../../config/features/backup-repository.ts';
 import { type BackupSettings, repositoriesOf } from '../../config/features/backup.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { Refusal } from '../../system/refusal.ts';

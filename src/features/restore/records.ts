@@ -1,7 +1,7 @@
 // The files in which a member records its restores. Each is written durably before the step that it announces.
 import { join } from 'node:path';
 import { z } from 'zod';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import type { NewData } from '../../core/stop/writes.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import type { Problem } from '../../errors/problem.ts';

@@ -1,7 +1,7 @@
 // The body of a restore request. kornakctl and the REST API check it with the same schema.
 import { z } from 'zod';
 import { REPOSITORY_NAMES, type RepositoryName } from '../../config/features/backup.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { lsnFromText } from '../../core/model/lsn.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { WrongUsage } from '../../system/refusal.ts';

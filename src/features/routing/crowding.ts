@@ -1,6 +1,6 @@
 // Describes a proxy that is near its limit on clients. The alerts, the commands and the dashboard all use these words.
 import { featureSettingsOf } from '../../config/features/feature-settings.ts';
-import { oneLine } from '../../core/layout/one-line.ts';
+import { oneLine } from '../../core/basics/one-line.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { proxyName } from './records.ts';
 import type { ClientGroup, ProxyStatus } from './status.ts';

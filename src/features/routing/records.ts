@@ -6,7 +6,7 @@
 //   reconnects/ID  a request to replace PgBouncer's server connections
 import { countField, textField } from '../../core/layout/fields.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import type { ErrorCode, Problem } from '../../errors/problem.ts';
 import type { FeatureKeys } from '../feature.ts';

@@ -1,7 +1,7 @@
 // HAProxy, PgBouncer and a router in front of a running cluster, set up with kornakctl as a user would.
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import type { Member } from '../cluster/member.ts';
 import { KORNAK, type Product } from '../cluster/product.ts';
 import { LOOPBACK } from '../network/host.ts';

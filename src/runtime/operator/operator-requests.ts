@@ -12,7 +12,7 @@ import type { Snapshot } from '../../core/model/snapshot.ts';
 import { withSecretsOf } from '../../core/settings/hidden-secrets.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { newRefusals, operationRefusals, type RefuseConfig } from '../../core/settings/new-refusals.ts';
+import { newRefusals, operationRefusals, type RefuseConfig } from '../../core/config-change/new-refusals.ts';
 import type { RuntimeApi, ReinitializeWish, RequestOutcome, JsonObject } from '../../ports/runtime-api.ts';
 import type { ForgetRequest, Peers, GrantRequest } from '../../ports/peers.ts';
 import type { Postgres } from '../../ports/postgres.ts';

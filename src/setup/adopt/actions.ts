@@ -1,8 +1,8 @@
 // Carries out the steps of an adoption. Each checks again what it depends on, because the plan may be hours old.
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 import { isList, recordFromJson } from '../../core/layout/fields.ts';
-import { slotNameOf } from '../../core/layout/slot-name.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { slotNameOf } from '../../core/basics/slot-name.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { isTableSyncSlot } from '../../core/model/logical-slot.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { roleStatements } from '../../postgres/jobs/bootstrap/create-roles.ts';

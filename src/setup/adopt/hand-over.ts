@@ -1,7 +1,7 @@
 // The calls that move a running server from its old service to Kornak. Each can be cut short anywhere, and run again.
 import { access, constants, mkdir, readdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { DYNAMIC_FILE, writeSharedConfig } from '../../postgres/access/conf/shared-config-file.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import { exists, removeFile, replaceFile } from '../../system/write-file.ts';

@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { masked } from '../../core/settings/mask.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';

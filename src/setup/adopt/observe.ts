@@ -1,5 +1,5 @@
 // How far an adoption has come. Its record holds only what cannot be observed once the old services have stopped.
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { AdoptSpec } from '../cluster-file/adopt-section.ts';

@@ -1,5 +1,5 @@
 // Decides the steps of an adoption. It does no I/O. Every step can be repeated, and those whose result is observed are left out.
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';

@@ -2,7 +2,7 @@
 import { canTakeOver } from '../../client/members/roles.ts';
 import { splitListen } from '../../config/values/address.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { COMMAND_LINE_PARAMETERS, controlledParameter } from '../../core/settings/controlled-parameters.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { parameterText } from '../../core/settings/parameter-text.ts';

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { repositoriesOf } from '../../config/features/backup.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { testAccess } from '../../features/repository/pgbackrest/access-test.ts';

@@ -2,9 +2,9 @@
 import { canTakeOver } from '../../client/members/roles.ts';
 import { PREPARATION_MS, type Recheck, RECHECK_VARIABLE } from '../../client/operations/preparation-api.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
-import { slotNameOf } from '../../core/layout/slot-name.ts';
+import { slotNameOf } from '../../core/basics/slot-name.ts';
 import { isDamaged } from '../../core/model/fitness.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { LEADER_CHANGE_MS } from '../../core/operations/leader-change.ts';
 import { CACHE_ERRORS } from '../../errors/features/cache.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';

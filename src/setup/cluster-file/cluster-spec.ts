@@ -1,8 +1,8 @@
 // The cluster that a cluster file describes, with defaults applied.
 import { textField } from '../../core/layout/fields.ts';
-import { slotNameOf } from '../../core/layout/slot-name.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
-import type { CrossSitePolicy } from '../../core/model/sites.ts';
+import { slotNameOf } from '../../core/basics/slot-name.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
+import type { CrossSitePolicy } from '../../core/settings/cross-site-policy.ts';
 import type { WatchdogMode } from '../../core/model/watchdog.ts';
 import type { GroupAccess } from '../../features/admin/roles/groups.ts';
 import type { Workload } from '../../features/admin/tune/propose.ts';

@@ -8,7 +8,7 @@ import {
   plainSection,
 } from '../../config/settings/declaration.ts';
 import { flag, integer, oneOf, parseMap, parseText } from '../../config/settings/kinds.ts';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import {
   type Collection,
   decodeNamed,

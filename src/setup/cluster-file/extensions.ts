@@ -1,5 +1,5 @@
 // What an extension needs besides CREATE EXTENSION.
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 
 export interface ExtensionSpec {
   readonly name: string;

@@ -1,7 +1,7 @@
 // The sections of the features, in which `{secret: NAME}` stands for a file in the secrets directory.
 import { refuse, type Report } from '../../config/report.ts';
 import type { LocalSetting } from '../../config/settings/declaration.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { isSecretPath, masked } from '../../core/settings/mask.ts';
 import type { ClusterSpec } from './cluster-spec.ts';
 import { secretNameIn } from './value-kinds.ts';

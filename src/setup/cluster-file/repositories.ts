@@ -3,7 +3,7 @@ import { storageTypesOf } from '../../config/features/backup-repository.ts';
 import { type BackupSettings, repositoriesOf } from '../../config/features/backup.ts';
 import { featureSettingsOf } from '../../config/features/feature-settings.ts';
 import { refuse, type Report } from '../../config/report.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { MissingSetting, storageConfig } from '../../features/repository/pgbackrest/storage.ts';
 import type { ClusterSpec } from './cluster-spec.ts';

@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { packageRoot } from '../../system/package-root.ts';
 import { Refusal } from '../../system/refusal.ts';

@@ -1,5 +1,5 @@
 // Reads and changes nested settings by their path. A key may contain dots, as the names of parameters do.
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 
 export type Path = readonly string[];
 

@@ -10,7 +10,7 @@ import {
   type Place,
 } from '../../config/settings/declaration.ts';
 import { parseMap, parseText } from '../../config/settings/kinds.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { isHost } from '../../features/routing/members.ts';
 
 /** A setting whose keys or items the user chooses. */

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { storedFile } from '../../system/stored-file.ts';
 import { type LeavingHost, ownFile } from '../observe/facts.ts';
 import { sha256 } from '../observe/host-facts.ts';

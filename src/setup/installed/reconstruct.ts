@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ENDPOINTS_FILE, ENDPOINTS_RECORD } from '../../client/connect/endpoints.ts';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { groupName, GROUPS } from '../../features/admin/roles/groups.ts';
 import { certificatesIn, summaryOf } from '../../features/admin/tls/certificates.ts';
 import { VIRTUAL_IP_FILE, VIRTUAL_IP_RECORD } from '../../features/health/facts/virtual-ip.ts';

@@ -4,7 +4,7 @@ import type { ShownMember } from '../../api/status/cluster-document.ts';
 import { followsLeader } from '../../client/members/roles.ts';
 import type { Diagnosis } from '../../client/planned-work/findings.ts';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import type { Hardware } from '../../features/admin/hardware.ts';
 import type { Host } from '../cluster-file/cluster-spec.ts';
 import type { ServiceState } from '../remote/services.ts';

@@ -3,7 +3,7 @@ import { shownMembers } from '../../api/status/cluster-document.ts';
 import { tryRead } from '../../client/read-cluster.ts';
 import { parseJson } from '../../core/layout/compact-json.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import { readCatalog as readAccess } from '../../features/admin/roles/catalog.ts';
 import { LACKS_SCHEDULER_ACCESS } from '../../features/admin/roles/scheduler-access.ts';

@@ -1,6 +1,6 @@
 // The versions of the programs that setup installs, and the oldest ones that work.
 import { ownVersion } from '../../client/own-version.ts';
-import { versionFacts } from '../../core/model/major-versions.ts';
+import { versionFacts } from '../../core/basics/major-versions.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { knownFaults } from '../../features/health/known-faults.ts';

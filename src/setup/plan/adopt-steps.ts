@@ -1,6 +1,6 @@
 // The steps that only an adoption has, and what they leave on a host for the next run.
 import { z } from 'zod';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { storedFile } from '../../system/stored-file.ts';
 import { binDir, UNITS } from '../render/layout.ts';

@@ -1,7 +1,7 @@
 // Names the changes that a plan shows in a member's bootstrap section, and that the running cluster does not get.
 import { isDeepStrictEqual } from 'node:util';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { leafPaths, mapAt, type Path, valueAt } from '../cluster-file/setting-paths.ts';
 import { PATHS } from '../render/layout.ts';
 import { type FileChange, type Stage, stepsOf } from './step.ts';

@@ -1,5 +1,5 @@
 import { featureSettingsOf } from '../../config/features/feature-settings.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { PATHS } from '../render/layout.ts';
 import type { Stage } from './step.ts';
 

@@ -1,5 +1,5 @@
 // Keeps a release that would delete kept backups away from a cluster that has some, or is about to. Pure.
-import { periodSettingsIn } from '../../core/settings/kept-backups.ts';
+import { periodSettingsIn } from '../../core/config-change/kept-backups.ts';
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';

@@ -1,5 +1,5 @@
 // Checks the cluster file's `pause_tolerance` against the running cluster, whose lease the file does not state.
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { memberPauseProblem } from '../../core/settings/pause-tolerance.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';

@@ -2,7 +2,7 @@
 import { basename } from 'node:path';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { isSecretPath, masked } from '../../core/settings/mask.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { unifiedDiff } from '../../client/unified-diff.ts';

@@ -1,5 +1,5 @@
 // The checks before a plan is made. Each problem names its host and its fix.
-import { MAJOR_VERSIONS, OLDEST_MANAGED_MAJOR } from '../../core/model/major-versions.ts';
+import { MAJOR_VERSIONS, OLDEST_MANAGED_MAJOR } from '../../core/basics/major-versions.ts';
 import { sizeText } from '../../core/model/units.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
 import { PREFLIGHT_ERRORS } from '../../errors/features/preflight.ts';

@@ -1,5 +1,5 @@
 // The steps that only a rebuild has.
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import type { Hardware } from '../../features/admin/hardware.ts';
 
 export type RebuildAction =

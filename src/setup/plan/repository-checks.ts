@@ -1,7 +1,7 @@
 // What a plan checks about the backup repositories: which nodes test a storage service, and which lack a directory.
 import { isDeepStrictEqual } from 'node:util';
 import type { BackupSettings } from '../../config/features/backup.ts';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { type ClusterSpec, hostsWith, repositoryPaths } from '../cluster-file/cluster-spec.ts';
 import { lifecycleNotes, memberBackup, repositoriesIn } from '../cluster-file/repositories.ts';
 import { valueAt } from '../cluster-file/setting-paths.ts';

@@ -1,7 +1,7 @@
 // Warns about a layout that would not survive the loss of a site, wherever the primary is at that time.
 import { canTakeOver } from '../../client/members/roles.ts';
 import { keepsMajority } from '../../core/explain/site-loss.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { siteNames, wantsRemote } from '../../core/model/sites.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';

@@ -1,5 +1,5 @@
 // A plan is data. `plan` prints it, and `apply` prints and executes it.
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import type { AdoptAction } from './adopt-steps.ts';
 import type { Host, UserSpec } from '../cluster-file/cluster-spec.ts';
 import type { ExistingFile } from '../observe/facts.ts';

@@ -1,6 +1,6 @@
 // The last lines of a plan: what it means for the operator. Everything that is removed is named. No secret appears.
 import { locationOf } from '../../config/features/backup-repository.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { masked } from '../../core/settings/mask.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
 import { withSecrets } from '../cluster-file/feature-sections.ts';

@@ -1,6 +1,6 @@
 // Which hosts stay, join and leave, and the checks that concern the change as a whole.
 import { readYaml } from '../../config/yaml/yaml-file.ts';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import {

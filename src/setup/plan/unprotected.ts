@@ -2,7 +2,7 @@
 import { canTakeOver } from '../../client/members/roles.ts';
 import { hasRepository } from '../../config/features/backup.ts';
 import { featureSettingsOf } from '../../config/features/feature-settings.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';

@@ -1,6 +1,6 @@
 // What must be true before a rebuild changes a host. Each check throws Refusal.
 import { isIP } from 'node:net';
-import { isRecord } from '../../core/model/json-record.ts';
+import { isRecord } from '../../core/basics/json-record.ts';
 import { sizeText } from '../../core/model/units.ts';
 import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import type { Client } from '../../client/client.ts';
 import { namedCluster } from '../../client/read-cluster.ts';
 import { type BackupSettings, repositoriesOf } from '../../config/features/backup.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { unfinishedRestore } from '../../core/model/restore.ts';
 import { reportingFailure } from '../../ctl/output/json-failure.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';

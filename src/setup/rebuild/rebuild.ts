@@ -4,7 +4,7 @@ import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { parseTypedTime } from '../../ctl/typed-time.ts';
 import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';

@@ -1,6 +1,6 @@
 // Carries the lost cluster's settings over to the new machines. What the operator's file states always wins. Pure.
 import { DEFAULT_FULL_BACKUPS } from '../../config/features/backup.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { siteNames } from '../../core/model/sites.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { HIDDEN } from '../../core/settings/mask.ts';

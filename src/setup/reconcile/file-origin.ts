@@ -1,7 +1,7 @@
 // Compares the cluster file with the one that was applied last, and prepares the record of this apply.
 import { operatorName } from '../../client/operator-identity.ts';
 import { firstFew } from '../../config/review/first-few.ts';
-import { oneLine } from '../../core/layout/one-line.ts';
+import { oneLine } from '../../core/basics/one-line.ts';
 import { CHECKOUT_ERRORS } from '../../errors/features/team.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';

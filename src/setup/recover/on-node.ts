@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { ReadableData, UnreadableData } from '../../core/explain/survivors.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { type Lsn, LSN_ZERO, lsnFromText, maxLsn } from '../../core/model/lsn.ts';
 import { realPath } from '../../postgres/access/processes/find-postmaster.ts';
 import { type ControlFile, readControlData } from '../../postgres/access/formats/control-data.ts';

@@ -11,7 +11,7 @@ import { compactJson } from '../../core/layout/compact-json.ts';
 import { encodeTerm } from '../../core/layout/own-keys.ts';
 import { encodeSync } from '../../core/layout/sync-key.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { lsnToText, positionToText } from '../../core/model/lsn.ts';
 import { type RestoreRun, unfinishedRestore } from '../../core/model/restore.ts';
 import { flagOf } from '../../core/model/tags.ts';

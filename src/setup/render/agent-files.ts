@@ -1,7 +1,7 @@
 // The configuration of the agent and of the router.
 import { hostPortText } from '../../config/values/address.ts';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { authFileLine } from '../../features/routing/pgbouncer/config.ts';
 import { type Host, hostsWith, PORTS, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';

@@ -7,7 +7,7 @@ import { ETCD } from '../../config/sections/etcd.ts';
 import { KORNAK } from '../../config/sections/kornak.ts';
 import { secretFromText } from '../../config/sources/secret-files.ts';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
-import { isRecord, type JsonRecord } from '../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { HIDDEN } from '../../core/settings/mask.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';

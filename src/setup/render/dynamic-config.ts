@@ -1,6 +1,6 @@
 // The dynamic configuration. Setup keeps the values that the cluster file states, and writes its defaults only into a new cluster,
 // so that later changes with edit-config or tune stay. The exception is `essentialParameters`, which it adds wherever they are unset.
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { siteNames } from '../../core/model/sites.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { KEEPALIVES, serverKeepaliveCount } from '../../features/routing/keepalives.ts';

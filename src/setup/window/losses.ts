@@ -1,7 +1,7 @@
 // What a switchover in the maintenance window would lose.
 import { unacceptedLoss } from '../../client/planned-work/losses.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
-import { slotNameOf } from '../../core/layout/slot-name.ts';
+import { slotNameOf } from '../../core/basics/slot-name.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { column, nodeClient, primarySql, serversOf } from '../observe/node-access.ts';
 import type { NodeContext } from './observe.ts';

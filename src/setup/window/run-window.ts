@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { backOffMs } from '../../core/model/back-off.ts';
 import type { RunningOperation } from '../../client/record/operation.ts';
 import type { Operations } from '../../client/record/operations.ts';
-import { oneLine } from '../../core/layout/one-line.ts';
+import { oneLine } from '../../core/basics/one-line.ts';
 import { holdFor } from '../../core/operations/holds.ts';
 import { HOST_UPDATE, unfinishedTurn, updatingNode } from '../../core/operations/host-update.ts';
 import { WINDOW_ERRORS } from '../../errors/features/window.ts';

@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { SettingMap } from '../../../src/core/settings/read-settings.ts';
-import type { TrialLine } from '../../../src/core/settings/settings-trial.ts';
+import type { TrialLine } from '../../../src/core/config-change/settings-trial.ts';
 import { findMemberBinaries } from '../../../src/postgres/access/programs/binaries.ts';
 import { tryStart } from '../../../src/postgres/jobs/trial/try-start.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';

@@ -3,7 +3,7 @@ import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { lsn, type Lsn, lsnFromText } from '../../../src/core/model/lsn.ts';
-import { MAJOR_VERSIONS } from '../../../src/core/model/major-versions.ts';
+import { MAJOR_VERSIONS } from '../../../src/core/basics/major-versions.ts';
 import type { ReadableWal } from '../../../src/core/model/wal-report.ts';
 import { summarize, WalSummary } from '../../../src/postgres/jobs/rewind/wal-summary.ts';
 import { isInsideRecord, readableWal } from '../../../src/postgres/access/wal/readable-wal.ts';

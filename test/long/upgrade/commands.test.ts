@@ -1,6 +1,6 @@
 // Runs each command line with the kornakctl of the previous release and with this one, on one cluster.
 import { expect, test } from 'vitest';
-import { isRecord } from '../../../src/core/model/json-record.ts';
+import { isRecord } from '../../../src/core/basics/json-record.ts';
 import { isAtLeast } from '../../../src/features/repository/pgbackrest/run.ts';
 import { kornakAt } from '../../../src/local/cluster/product.ts';
 import { run } from '../../../src/local/process/run.ts';

@@ -1,5 +1,5 @@
 // One generated run: one or three healthy weeks, and then outages. The real judge gets each slice, and is judged by what the shop knows.
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import type { poolRefusalsIn } from '../../../src/features/history/record/pool-refusals.ts';
 import { sum } from '../../../src/features/history/series.ts';
 import { SLICE_MS } from '../../../src/features/history/tiers.ts';

@@ -6,7 +6,7 @@ import { onTestFinished } from 'vitest';
 import type { ApiReply } from '../../../src/api/client.ts';
 import type { OperationRequest } from '../../../src/client/record/operation.ts';
 import { featureSettingsOf } from '../../../src/config/features/feature-settings.ts';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { operationsOf } from '../../../src/core/operations/record.ts';
 import { coverageOf } from '../../../src/features/repository/coverage.ts';

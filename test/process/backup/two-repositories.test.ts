@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { standbyMarkerOf } from '../../../src/config/features/backup-commands.ts';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { isSuspended, resumeArchiving, shareSuspension } from '../../../src/features/backup/archive/suspension.ts';
 import { Setup } from '../../../src/features/backup/member/setup.ts';
 import { startOnRequest } from '../../../src/features/backup/operations/start.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
 import type { LocalConfig } from '../../../src/config/local-config.ts';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { KornakError } from '../../../src/errors/kornak-error.ts';
 import { type AdminContext, readMemberFiles } from '../../../src/features/admin/admin-member.ts';
 import { AdminService } from '../../../src/features/admin/admin-service.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { EtcdLeaderMover } from '../../../src/agent/etcd-leader-mover.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { betterEtcdLeader } from '../../../src/core/topology/etcd-leadership.ts';
 import { EtcdLeadership } from '../../../src/store/etcd-leadership.ts';
 import { configKey, held, leaderKey, member, observation, syncOf, view } from '../../support/core-builders.ts';

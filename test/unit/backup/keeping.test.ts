@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { KEEPS_BACKUPS_CAPABILITY, keepingRefusals } from '../../../src/core/settings/kept-backups.ts';
+import { KEEPS_BACKUPS_CAPABILITY, keepingRefusals } from '../../../src/core/config-change/kept-backups.ts';
 import { untilOf } from '../../../src/features/backup/cli/keeping.ts';
 import { type Stored, withoutSurplus, withPeriodMarks } from '../../../src/features/backup/keeping/period-marks.ts';
 import { periodAt, periodEndMs } from '../../../src/features/backup/keeping/periods.ts';

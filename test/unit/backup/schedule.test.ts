@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { nextRun, type Schedule, scheduleStep } from '../../../src/features/schedule.ts';
 
 const NIGHTLY = { cron: '30 2 * * *', timeZone: 'Europe/Berlin' };

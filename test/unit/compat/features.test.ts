@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { operationsOf } from '../../../src/core/operations/record.ts';
 import { HOST_ERRORS } from '../../../src/errors/features/host.ts';
 import { HostedOperations } from '../../../src/features/host/feature-operations.ts';

@@ -1,5 +1,5 @@
 // Reduces what the REST API really answers to the facts that clients depend on.
-import { isRecord } from '../../../src/core/model/json-record.ts';
+import { isRecord } from '../../../src/core/basics/json-record.ts';
 import { SCENARIOS, withApi } from '../api/scenarios.ts';
 
 export interface ObservedRequest {

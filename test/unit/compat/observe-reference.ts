@@ -1,7 +1,7 @@
 // Lists what the generated references of a checkout declare.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isRecord, type JsonRecord } from '../../../src/core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../../src/core/basics/json-record.ts';
 
 /** The names in each part: the metrics, the error codes, the cluster file, and each route. */
 export type Reference = Readonly<Record<string, readonly string[]>>;

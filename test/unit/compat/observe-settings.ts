@@ -1,7 +1,7 @@
 // Loads one setting at a time and reports whether it is accepted and whether it changes the decoded configuration.
 import { load } from '../../../src/config/load.ts';
 import { postgresqlOf, withShared } from '../../../src/config/sources/with-shared.ts';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { decodeDynamicConfig } from '../../../src/core/settings/dynamic-config.ts';
 import { mergePatch } from '../../../src/core/settings/merge-patch.ts';
 

@@ -8,7 +8,7 @@ import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.
 import { decodeLast, encodeLast } from '../../../src/core/layout/own-keys.ts';
 import { PREPARATION_CAPABILITY } from '../../../src/core/operations/leader-change.ts';
 import { operationsOf } from '../../../src/core/operations/record.ts';
-import { KEEPS_BACKUPS_CAPABILITY } from '../../../src/core/settings/kept-backups.ts';
+import { KEEPS_BACKUPS_CAPABILITY } from '../../../src/core/config-change/kept-backups.ts';
 import { expiryObstacle, nextRoster } from '../../../src/features/backup/keeping/roster.ts';
 import { changeState, hasFailedDrill, stateOf } from '../../../src/features/backup/records.ts';
 import { decodePages } from '../../../src/features/cache/page-set.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { decodeCluster } from '../../../src/core/layout/decode-cluster.ts';
 import { keysBelow } from '../../../src/core/layout/keys.ts';
-import { turnOf } from '../../../src/core/settings/settings-trial.ts';
+import { turnOf } from '../../../src/core/config-change/settings-trial.ts';
 
 const member = (settings?: object, state = 'running') =>
   JSON.stringify({ state, kornak: settings && { protocol: 1, can: [], settings } });

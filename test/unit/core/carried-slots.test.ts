@@ -12,7 +12,7 @@ import type { Decision } from '../../../src/core/model/plan.ts';
 import { seen } from '../../../src/core/model/seen.ts';
 import { NO_SLOT_RECORD, type SlotRecord } from '../../../src/core/model/slot-record.ts';
 import { slotsAtRisk } from '../../../src/core/model/slot-risks.ts';
-import { NO_SLOT_MEMORY, type SlotMemory } from '../../../src/core/slots/slot-memory.ts';
+import { NO_SLOT_MEMORY, type SlotMemory } from '../../../src/core/model/memory/slots.ts';
 import { standbySlotsFor } from '../../../src/core/slots/standby-slots.ts';
 import {
   at,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { changedPaths } from '../../../src/core/settings/changed-paths.ts';
+import { changedPaths } from '../../../src/core/config-change/changed-paths.ts';
 
 const withSchedule = (schedule: Record<string, string>) => ({ kornak: { backup: { schedule } } });
 

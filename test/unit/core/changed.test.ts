@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { changed } from '../../../src/core/model/changed.ts';
+import { changed } from '../../../src/core/basics/changed.ts';
 
 const BEFORE: { readonly at: number; readonly name: string | undefined } = { at: 1, name: 'ada' };
 

@@ -7,7 +7,7 @@ import { keysFor } from '../../../src/core/layout/keys.ts';
 import { type ClusterSwitch, inheritedTimeline, withStandbySection } from '../../../src/core/model/cluster-switch.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import type { StandbyStatus } from '../../../src/core/model/local-postgres.ts';
-import { operationRefusals } from '../../../src/core/settings/new-refusals.ts';
+import { operationRefusals } from '../../../src/core/config-change/new-refusals.ts';
 import { keyOf } from '../../../src/features/health/verdict.ts';
 import { healthyView, verdictFor } from '../../support/alert-builders.ts';
 import {

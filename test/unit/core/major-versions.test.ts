@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { keysFor } from '../../../src/core/layout/keys.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
-import { NEWEST_MAJOR, unknownVersionProblem, versionFacts } from '../../../src/core/model/major-versions.ts';
+import { NEWEST_MAJOR, unknownVersionProblem, versionFacts } from '../../../src/core/basics/major-versions.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
 import { serverParameters } from '../../../src/core/settings/server-parameters.ts';
 import { adoptSource } from '../../../src/core/stop/source-writes.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { upstreamOf } from '../../../src/core/decide/replica/upstream.ts';
+import { upstreamOf } from '../../../src/core/topology/upstream.ts';
 
 test.each([
   ['postgres://10.0.0.1:5433/postgres', { host: '10.0.0.1', port: 5433 }],

@@ -1,6 +1,6 @@
 // When a statement or a login that regularly worked is reported as always failing.
 import { expect, test } from 'vitest';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { statementResults } from '../../../src/features/history/record/failing-statements.ts';
 import { shapeOf } from '../../../src/features/history/shape.ts';
 import { SLICE_MS } from '../../../src/features/history/tiers.ts';

@@ -1,6 +1,6 @@
 // When the leader's history says that applications fail or queue.
 import { expect, test } from 'vitest';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import type { Counts } from '../../../src/features/history/details.ts';
 import type { Series } from '../../../src/features/history/model.ts';
 import { sum, total } from '../../../src/features/history/series.ts';

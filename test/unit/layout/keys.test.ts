@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { keysBelow, keysFor, nameBelow } from '../../../src/core/layout/keys.ts';
-import { slotNameOf } from '../../../src/core/layout/slot-name.ts';
+import { slotNameOf } from '../../../src/core/basics/slot-name.ts';
 
 test.each([
   { namespace: 'service', scope: 'batman', prefix: '/service/batman/' },

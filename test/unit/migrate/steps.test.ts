@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
 import { keysFor } from '../../../src/core/layout/keys.ts';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { mergePatch } from '../../../src/core/settings/merge-patch.ts';
 import { type MigrationAccess, readTarget } from '../../../src/features/migrate/access.ts';
 import { abortMigration, checkAbort, checkFinish, finishMigration } from '../../../src/features/migrate/end.ts';

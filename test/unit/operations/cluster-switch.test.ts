@@ -12,7 +12,7 @@ import { decodeCluster } from '../../../src/core/layout/decode-cluster.ts';
 import { keysFor } from '../../../src/core/layout/keys.ts';
 import { encodeMember } from '../../../src/core/layout/member-key.ts';
 import { SWITCH_CAPABILITY } from '../../../src/core/model/cluster-switch.ts';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { switchToCluster } from '../../../src/ctl/commands/failover/to-cluster.ts';
 import { at, memberData } from '../../support/core-builders.ts';
 import { stepFor } from '../../../src/ctl/commands/operations/steps.ts';

@@ -1,7 +1,7 @@
 // The leader's side of a pause, and the HAProxy routers' decision about logins, on keys in memory.
 import { setImmediate as settle } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { ROUTING_ERRORS } from '../../../src/errors/features/routing.ts';
 import type { FeatureContext } from '../../../src/features/feature.ts';
 import { ClientHold } from '../../../src/features/routing/client-hold.ts';

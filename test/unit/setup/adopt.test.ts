@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { readYaml } from '../../../src/config/yaml/yaml-file.ts';
 import { yamlLines } from '../../../src/config/yaml/yaml-text.ts';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { mergePatch } from '../../../src/core/settings/merge-patch.ts';
 import { adoptionProblems, passwordProblems } from '../../../src/setup/adopt/checks.ts';
 import { inlinedRules, ruleLines } from '../../../src/setup/adopt/access-rules.ts';

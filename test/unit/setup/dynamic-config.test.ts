@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { configPatch, initialConfig, parametersIn } from '../../../src/setup/render/dynamic-config.ts';
 import { blueprintOf, refusalOf, specOf } from './fixtures.ts';
 

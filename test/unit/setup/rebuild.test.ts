@@ -2,7 +2,7 @@ import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { repositoriesOf } from '../../../src/config/features/backup.ts';
 import { readYaml } from '../../../src/config/yaml/yaml-file.ts';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { decodeSettings, encodeSettings } from '../../../src/features/backup/saved-settings.ts';
 import { settingsFor } from '../../../src/features/repository/settings.ts';
 import type { Rebuild } from '../../../src/setup/cluster-file/cluster-spec.ts';

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { JsonRecord } from '../../../src/core/model/json-record.ts';
+import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import type { BackgroundWork } from '../../../src/features/background-work.ts';
 import type { FailedBackend } from '../../../src/postgres/access/base/sql-failure.ts';
 import { SqlFailure } from '../../../src/postgres/access/base/sql-failure.ts';

@@ -1,7 +1,6 @@
 import { isDamaged } from '../../model/fitness.ts';
 import type { FollowTarget } from '../../model/job.ts';
-import type { Context } from '../context.ts';
-import { followTarget, isTagged, memberOf } from '../context.ts';
+import { type Context, followTarget, isTagged, memberOf } from '../context.ts';
 
 /** A replica that streams on the leader's timeline. A copy of it contains nothing that the leader lacks. */
 export function isCloneSource(ctx: Context, name: string): boolean {

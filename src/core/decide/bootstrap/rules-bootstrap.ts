@@ -2,9 +2,17 @@ import type { Problem } from '../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import type { FollowTarget } from '../../model/job.ts';
-import type { Context, Rule, Ruling } from '../context.ts';
+import {
+  type Context,
+  isLeaderSource,
+  isTagged,
+  type Rule,
+  type Ruling,
+  settingsGiven,
+  settingsWith,
+  startJob,
+} from '../context.ts';
 import { cloneSource } from './clone-source.ts';
-import { isTagged, isLeaderSource, settingsGiven, settingsWith, startJob } from '../context.ts';
 import { healing, isVoter } from '../replica/healing.ts';
 import { disposalOf, keepForOperator, setAsideStep } from '../replica/unrewindable.ts';
 import { leaveSyncForRepair } from '../leader/leave-sync.ts';
@@ -14,7 +22,7 @@ import { leadsStandby } from '../standby-cluster/remote.ts';
 import { copyMethods } from './rules-copy-cluster.ts';
 import { isFailoverPossible } from '../failover/failover-possible.ts';
 import { takeOverOf } from '../failover/take-over.ts';
-import { slotNameOf } from '../../layout/slot-name.ts';
+import { slotNameOf } from '../../basics/slot-name.ts';
 import { isSystemId, reportConfig } from './rules-identity.ts';
 import { watchdogLacks } from '../lease/rules-watchdog.ts';
 import { asError, asWarning, asDebug, withHint } from '../problem-ruling.ts';

@@ -1,4 +1,4 @@
-import { isRecord } from '../../model/json-record.ts';
+import { isRecord } from '../../basics/json-record.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import { type Context, type Rule, type Ruling, startJob } from '../context.ts';

@@ -2,7 +2,7 @@
 // before a promotion and before each connection to a new upstream.
 import { bytesBehind, holdsEverything } from '../../election/remembered.ts';
 import { containsName, unionOf } from '../../election/union.ts';
-import { revised } from '../../model/changed.ts';
+import { revised } from '../../model/memory.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import type { Holding } from '../../model/job.ts';
 import { OVERDUE_MS } from '../../model/leader-signs.ts';

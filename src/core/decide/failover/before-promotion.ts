@@ -1,5 +1,4 @@
-import { unionOf } from '../../election/election.ts';
-import { containsName } from '../../election/union.ts';
+import { containsName, unionOf } from '../../election/union.ts';
 import type { Step } from '../../model/plan.ts';
 import { isNeverLeader } from '../../model/tags.ts';
 import { namesOfNewTerm } from '../../sync/first-names.ts';

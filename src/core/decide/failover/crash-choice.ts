@@ -1,7 +1,6 @@
 // After a crash of the primary: whether a handover to a synchronous standby is safe, and faster than recovery in place
 // (docs/adr/0018-switchover-and-crash-failover.md).
-import { unionOf } from '../../election/election.ts';
-import { containsName } from '../../election/union.ts';
+import { containsName, unionOf } from '../../election/union.ts';
 import type { MemberData } from '../../model/cluster.ts';
 import { isWorseThan } from '../../model/fitness.ts';
 import type { ControlData } from '../../model/local-postgres.ts';

@@ -1,5 +1,4 @@
-import { unionOf } from '../../election/election.ts';
-import { containsName } from '../../election/union.ts';
+import { containsName, unionOf } from '../../election/union.ts';
 import { isNeverLeader } from '../../model/tags.ts';
 import type { Context } from '../context.ts';
 import { reindexBar } from '../../election/reindex-bar.ts';

@@ -1,13 +1,11 @@
 // When the synchronous standbys may revoke a leader's term (docs/internals/safety.md): its commits must depend on them,
 // it must have its own guard, and it must support revocation.
-import { unionOf } from '../../election/election.ts';
-import { containsName } from '../../election/union.ts';
+import { containsName, unionOf } from '../../election/union.ts';
 import type { ClusterView, LeaderKey, MemberData } from '../../model/cluster.ts';
 import type { LeaderToWatch } from '../../model/leader-signs.ts';
 import { waitsForStandby } from '../../sync/waiting-commits.ts';
-import type { Context } from '../context.ts';
-import { memberOf } from '../context.ts';
-import { upstreamOf } from '../replica/upstream.ts';
+import { type Context, memberOf } from '../context.ts';
+import { upstreamOf } from '../../topology/upstream.ts';
 
 export interface Revocable {
   readonly view: ClusterView;

@@ -1,6 +1,6 @@
 // The primary has crashed under synchronous replication. A standby that has every commit can serve sooner than a
 // restart with crash recovery.
-import { unionOf } from '../../election/election.ts';
+import { unionOf } from '../../election/union.ts';
 import { known } from '../../model/seen.ts';
 import { type Context, controlOf, type Rule, type Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';

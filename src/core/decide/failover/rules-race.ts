@@ -1,8 +1,8 @@
 import { type Contender, contenders } from '../../election/contenders.ts';
-import { elect, type ElectionResult, currentVotes, unionOf } from '../../election/election.ts';
+import { elect, type ElectionResult } from '../../election/election.ts';
 import { bytesBehind, clusterTimeline, holdsEverything, isOnOldTimeline } from '../../election/remembered.ts';
-import { containsName } from '../../election/union.ts';
-import { slotNameOf } from '../../layout/slot-name.ts';
+import { containsName, currentVotes, unionOf } from '../../election/union.ts';
+import { slotNameOf } from '../../basics/slot-name.ts';
 import type { ClusterView, Vote } from '../../model/cluster.ts';
 import { comparePositions, positionToText } from '../../model/lsn.ts';
 import type { PeerStatus } from '../../model/observation.ts';

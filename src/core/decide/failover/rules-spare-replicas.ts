@@ -8,7 +8,7 @@ import type { Memory } from '../../model/memory.ts';
 import type { CatchUp, Suspicion } from '../../model/memory/election.ts';
 import { type Context, followTarget, memberOf, type Rule, type Ruling, settingsWith, startJob } from '../context.ts';
 import { LIMITS } from '../limits.ts';
-import { sameUpstream } from '../replica/upstream.ts';
+import { sameUpstream } from '../../topology/upstream.ts';
 import { mayStream } from '../server/rules-down.ts';
 import type { WalSource } from '../wal/wal-sources.ts';
 import { RELOADS_UPSTREAM } from './before-promotion.ts';

@@ -1,5 +1,4 @@
-import { unionOf } from '../../election/election.ts';
-import { containsName } from '../../election/union.ts';
+import { containsName, unionOf } from '../../election/union.ts';
 import type { ClusterView, Vote, SyncState } from '../../model/cluster.ts';
 import type { TakeOver } from '../../model/plan.ts';
 import { failoverPriority } from '../../model/tags.ts';

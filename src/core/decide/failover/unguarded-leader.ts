@@ -9,7 +9,7 @@ import { parseSyncNames } from '../../sync/sync-names.ts';
 import { waitsForStandby } from '../../sync/waiting-commits.ts';
 import type { Context, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
-import { sameUpstream, upstreamOf } from '../replica/upstream.ts';
+import { sameUpstream, upstreamOf } from '../../topology/upstream.ts';
 import { vacant, type Vacant } from './vacant.ts';
 import { HA_ERRORS } from '../../../errors/ha.ts';
 

@@ -1,7 +1,7 @@
 // Failsafe mode (docs/internals/safety.md): the leader continues without etcd while every member in /failsafe grants it.
 import { containsName } from '../../election/union.ts';
 import type { ClusterView, FailsafeMembers } from '../../model/cluster.ts';
-import { changed } from '../../model/changed.ts';
+import { changed } from '../../basics/changed.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { FailsafeCall, Plan, GrantVerdict } from '../../model/plan.ts';

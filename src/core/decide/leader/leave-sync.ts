@@ -5,8 +5,7 @@ import { isOverwritten } from '../../model/restore.ts';
 import { isNeverSync } from '../../model/sync-tags.ts';
 import { isSameName } from '../../sync/sync-names.ts';
 import { tagsInEffect } from '../../topology/detour.ts';
-import type { Context, Ruling } from '../context.ts';
-import { leaderServes, memberOf } from '../context.ts';
+import { type Context, leaderServes, memberOf, type Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { healing } from '../replica/healing.ts';
 

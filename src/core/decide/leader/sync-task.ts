@@ -1,6 +1,6 @@
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { containsName } from '../../election/union.ts';
-import { slotNameOf } from '../../layout/slot-name.ts';
+import { slotNameOf } from '../../basics/slot-name.ts';
 import type { Member, SyncState } from '../../model/cluster.ts';
 import type { Memory } from '../../model/memory.ts';
 import { type LagWatch, NO_LAG } from '../../model/memory/sync.ts';
@@ -15,8 +15,7 @@ import { deadStandbys, noteStalls, type Stalls, suspects } from '../../sync/stal
 import { acknowledgingStandbys, type SyncMember } from '../../sync/standbys.ts';
 import type { SyncInput, SyncMove } from '../../sync/sync-move.ts';
 import { isSameName, parseSyncNames } from '../../sync/sync-names.ts';
-import type { Context, EventDraft } from '../context.ts';
-import { settingsWith } from '../context.ts';
+import { type Context, type EventDraft, settingsWith } from '../context.ts';
 import type { Task, Leading } from './leading.ts';
 import { isReplacingData } from './leave-sync.ts';
 import { awaitReconnection } from './reconnecting.ts';

@@ -1,6 +1,6 @@
 // A synchronous leader's lease lasts `ttl`, but its standbys can replace it within a second or two. If it is cut off from them and from
 // etcd, it cannot learn that, and would serve stale reads until its deadline. It stops after `retry_timeout` instead.
-import { changed } from '../../model/changed.ts';
+import { changed } from '../../basics/changed.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import type { PrimaryStatus } from '../../model/local-postgres.ts';
 import type { Memory } from '../../model/memory.ts';

@@ -1,6 +1,15 @@
 import type { StandbyStatus } from '../../model/local-postgres.ts';
-import type { Context, HeldLease, Rule, Ruling } from '../context.ts';
-import { claimedTimeline, hasNewSettings, settingsGiven, settingsWith, startJob } from '../context.ts';
+import {
+  claimedTimeline,
+  type Context,
+  hasNewSettings,
+  type HeldLease,
+  type Rule,
+  type Ruling,
+  settingsGiven,
+  settingsWith,
+  startJob,
+} from '../context.ts';
 import { initialSyncNames } from '../failover/before-promotion.ts';
 import { LIMITS } from '../limits.ts';
 import { releaseStep } from './release.ts';

@@ -1,7 +1,6 @@
 // The watchdog device: armed before this member can accept writes, kept alive by the lease keeper, disarmed once nothing writes.
 import { type WatchdogTimeout, watchdogTimeout } from '../../settings/watchdog-timeout.ts';
-import type { Context, Rule, Ruling } from '../context.ts';
-import { startJob } from '../context.ts';
+import { type Context, type Rule, type Ruling, startJob } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { mayBecomePrimary } from './needs-lease.ts';
 import { releaseStep } from './release.ts';

@@ -1,8 +1,8 @@
-import { changed, revised } from '../../model/changed.ts';
+import { changed } from '../../basics/changed.ts';
 import type { Member, MemberData } from '../../model/cluster.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 import type { PrimaryStatus } from '../../model/local-postgres.ts';
-import type { Memory } from '../../model/memory.ts';
+import { type Memory, revised } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 import { isSameName } from '../../sync/sync-names.ts';

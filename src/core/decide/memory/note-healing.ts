@@ -1,10 +1,9 @@
 import { leaderMember } from '../../layout/decode-cluster.ts';
-import { revised } from '../../model/changed.ts';
 import { type Detour, lacksSpace } from '../../model/healing.ts';
 import type { FinishedJob } from '../../model/job.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
 import { LSN_ZERO } from '../../model/lsn.ts';
-import type { Memory } from '../../model/memory.ts';
+import { type Memory, revised } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 import { LIMITS } from '../limits.ts';

@@ -1,5 +1,4 @@
-import { revised } from '../../model/changed.ts';
-import type { Memory } from '../../model/memory.ts';
+import { type Memory, revised } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 

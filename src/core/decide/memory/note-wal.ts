@@ -1,8 +1,7 @@
 // Remembers how far the local WAL has reached, and finds the proof that a former primary went backwards.
-import type { Memory } from '../../model/memory.ts';
+import { type Memory, revised } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
-import { revised } from '../../model/changed.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 import { hasWalCheckFailed, INITIAL_WAL_MEMORY, type WalLoss } from '../../model/memory/wal.ts';
 import type { WalPosition } from '../../model/lsn.ts';

@@ -1,12 +1,13 @@
-import { changed, revised } from '../../model/changed.ts';
+import { changed } from '../../basics/changed.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 import type { LocalPostgres } from '../../model/local-postgres.ts';
-import type { Memory } from '../../model/memory.ts';
+import { type Memory, revised } from '../../model/memory.ts';
 import type { RoleSeen } from '../../model/memory/server.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 import type { ClusterView } from '../../model/cluster.ts';
-import { memberSlotsSeen, type MemberSlotsSeen } from '../../slots/member-slots-seen.ts';
+import { memberSlotsSeen } from '../../slots/member-slots-seen.ts';
+import type { MemberSlotsSeen } from '../../model/memory/slots.ts';
 import { failsafeSeen, votingStandbys } from '../failsafe/failsafe.ts';
 import { LIMITS } from '../limits.ts';
 import { noteRestarts } from './note-restarts.ts';

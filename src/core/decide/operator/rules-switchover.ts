@@ -1,5 +1,4 @@
-import type { FailoverRequest } from '../../model/cluster.ts';
-import type { SyncState } from '../../model/cluster.ts';
+import type { FailoverRequest, SyncState } from '../../model/cluster.ts';
 import { type Lsn, lsnToText } from '../../model/lsn.ts';
 import type { Switchover } from '../../model/memory/operator.ts';
 import type { PeerStatus } from '../../model/observation.ts';
@@ -7,8 +6,18 @@ import { REPLAY_WAIT_MS } from '../../model/readiness.ts';
 import { known } from '../../model/seen.ts';
 import { namesToRestartWith } from '../../sync/first-names.ts';
 import { type Asked, asked, serves } from './asked.ts';
-import type { Context, EventDraft, HeldLease, Rule, Ruling } from '../context.ts';
-import { memberOf, settingsGiven, settingsWith, startJob, syncManner } from '../context.ts';
+import {
+  type Context,
+  type EventDraft,
+  type HeldLease,
+  memberOf,
+  type Rule,
+  type Ruling,
+  settingsGiven,
+  settingsWith,
+  startJob,
+  syncManner,
+} from '../context.ts';
 import { dueOf } from './due.ts';
 import { LIMITS } from '../limits.ts';
 import { stopForCandidate } from '../server/planned-stop.ts';
@@ -17,8 +26,7 @@ import { isStandbyClusterTerm } from '../standby-cluster/remote.ts';
 import { awaitedReplay, isPreparing, readyToStop } from '../server/rules-before-stop.ts';
 import { nextStandbys } from './next-standbys.ts';
 import { chooseSuccessor } from './successor.ts';
-import { unionOf } from '../../election/election.ts';
-import { containsName } from '../../election/union.ts';
+import { containsName, unionOf } from '../../election/union.ts';
 import { syncNamesOfTerm } from '../server/rules-down.ts';
 import { HA_ERRORS } from '../../../errors/ha.ts';
 import type { Problem } from '../../../errors/problem.ts';

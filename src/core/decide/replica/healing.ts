@@ -1,5 +1,5 @@
 import type { Problem } from '../../../errors/problem.ts';
-import { unionOf } from '../../election/election.ts';
+import { unionOf } from '../../election/union.ts';
 import type { Healing, Recorded, RepairStage } from '../../model/healing.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { Context, EventDraft } from '../context.ts';

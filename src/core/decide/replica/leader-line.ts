@@ -1,7 +1,6 @@
 import type { ClusterView, LeaderKey } from '../../model/cluster.ts';
 import type { LeaderLine } from '../../recovery/divergence.ts';
-import type { Context } from '../context.ts';
-import { isLeaderSource, leaderServes, memberOf } from '../context.ts';
+import { type Context, isLeaderSource, leaderServes, memberOf } from '../context.ts';
 
 /**
  * The leader's timeline and its history. undefined until /history is known to belong to the current term: a term that

@@ -4,7 +4,7 @@ import { LOGIN_PURPOSES, type LoginTarget } from '../../model/fitness.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 import { flagOf, isNeverLeader } from '../../model/tags.ts';
-import { upstreamOf } from './upstream.ts';
+import { upstreamOf } from '../../topology/upstream.ts';
 import { effectiveConfig } from '../../settings/effective-config.ts';
 
 /** The logins that this member needs to follow the leader, or any successor. A replica that is not replaying may have old passwords. */

@@ -1,8 +1,6 @@
 import type { FollowTarget } from '../../model/job.ts';
-import type { LocalEnd } from '../../recovery/divergence.ts';
-import { judgeDivergence } from '../../recovery/divergence.ts';
-import type { Context } from '../context.ts';
-import { followTarget, isLeaderSource, memberOf } from '../context.ts';
+import { judgeDivergence, type LocalEnd } from '../../recovery/divergence.ts';
+import { type Context, followTarget, isLeaderSource, memberOf } from '../context.ts';
 import { isLeaderStandby, leaderLine, rewindSourceReady } from './leader-line.ts';
 import { remoteToFollow } from '../standby-cluster/remote.ts';
 import { isDemotedForSwitch } from '../../model/cluster-switch.ts';

@@ -4,8 +4,18 @@ import type { FollowTarget } from '../../model/job.ts';
 import type { Memory } from '../../model/memory.ts';
 import { judgeDivergence } from '../../recovery/divergence.ts';
 import { whomToFollow } from '../../topology/whom-to-follow.ts';
-import type { Context, Rule, Ruling } from '../context.ts';
-import { hasNewSettings, isTagged, leaderServes, memberOf, settingsGiven, settingsWith, startJob } from '../context.ts';
+import {
+  type Context,
+  hasNewSettings,
+  isTagged,
+  leaderServes,
+  memberOf,
+  type Rule,
+  type Ruling,
+  settingsGiven,
+  settingsWith,
+  startJob,
+} from '../context.ts';
 import { dueOf } from '../operator/due.ts';
 import { unblockNeededStandby } from './blocked-standby.ts';
 import { resumePausedReplay } from './paused-replay.ts';
@@ -22,7 +32,7 @@ import { mayStream } from '../server/rules-down.ts';
 import { slotTask } from '../slots/slot-tasks.ts';
 import { targetToFollow } from '../slots/slot-context.ts';
 import { suspected } from '../failover/suspicion.ts';
-import { sameUpstream } from './upstream.ts';
+import { sameUpstream } from '../../topology/upstream.ts';
 
 interface Following {
   readonly leader: LeaderKey;

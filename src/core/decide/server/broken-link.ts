@@ -1,6 +1,6 @@
 // Detects a primary whose own network link loses WAL while small packets still pass (docs/adr/0042). The evidence is TCP
 // retransmission. A standby with a stalled disk or no CPU does not cause that, because its kernel still acknowledges packets.
-import { changed } from '../../model/changed.ts';
+import { changed } from '../../basics/changed.ts';
 import type { ClusterView, Member } from '../../model/cluster.ts';
 import type { PrimaryStatus, Sender } from '../../model/local-postgres.ts';
 import type { LinkDoubt, LinkWatch } from '../../model/memory/server.ts';

@@ -1,12 +1,11 @@
 // The steps of a switchover that can run while clients are still served, so that they add no downtime.
 import { type Asked, asked } from '../operator/asked.ts';
-import type { Context, Rule, Ruling } from '../context.ts';
-import { memberOf, startJob } from '../context.ts';
+import { type Context, memberOf, type Rule, type Ruling, startJob } from '../context.ts';
 import { allowsHandover } from '../failover/handover.ts';
 import { dueOf } from '../operator/due.ts';
 import { LIMITS } from '../limits.ts';
 import { replayTargetNow } from '../operator/replay-target.ts';
-import { revised } from '../../model/changed.ts';
+import { revised } from '../../model/memory.ts';
 import { chooseSuccessor } from '../operator/successor.ts';
 import { shortLeaseMs } from '../../settings/leader-lease.ts';
 

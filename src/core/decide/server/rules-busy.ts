@@ -1,7 +1,6 @@
 import type { FollowTarget, Job } from '../../model/job.ts';
-import type { Context, Rule, Ruling } from '../context.ts';
+import { type Context, leaderServes, memberOf, type Rule, type Ruling } from '../context.ts';
 import { isCloneSource } from '../bootstrap/clone-source.ts';
-import { leaderServes, memberOf } from '../context.ts';
 import { crashChoice } from '../failover/crash-choice.ts';
 import { LIMITS } from '../limits.ts';
 import { targetToFollow } from '../slots/slot-context.ts';

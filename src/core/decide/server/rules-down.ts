@@ -4,11 +4,13 @@ import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { FollowTarget } from '../../model/job.ts';
 import { isCrashed } from '../../recovery/divergence.ts';
 import { namesToRestartWith } from '../../sync/first-names.ts';
-import type { Context, Rule, Ruling } from '../context.ts';
 import {
   claimedTimeline,
+  type Context,
   controlOf,
   leaderServes,
+  type Rule,
+  type Ruling,
   settingsGiven,
   settingsWith,
   startJob,

@@ -5,8 +5,15 @@ import type { Memory } from '../../model/memory.ts';
 import type { OperatorRequest } from '../../model/observation.ts';
 import type { RestartWish, ScheduledRestart } from '../../model/restart.ts';
 import { serverVersionFrom } from '../../settings/server-version.ts';
-import type { Context, EventDraft, Rule, Ruling } from '../context.ts';
-import { settingsGiven, settingsWith, startJob } from '../context.ts';
+import {
+  type Context,
+  type EventDraft,
+  type Rule,
+  type Ruling,
+  settingsGiven,
+  settingsWith,
+  startJob,
+} from '../context.ts';
 import { suspected } from '../failover/suspicion.ts';
 import { endLeavingSync, leaveSyncFirst, leavingDelayMs } from '../leader/leave-sync.ts';
 import { LIMITS } from '../limits.ts';

@@ -1,6 +1,14 @@
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
-import type { Context, HeldLease, Rule, Ruling } from '../context.ts';
-import { controlOf, isTagged, settingsWith, startJob } from '../context.ts';
+import {
+  type Context,
+  controlOf,
+  type HeldLease,
+  isTagged,
+  type Rule,
+  type Ruling,
+  settingsWith,
+  startJob,
+} from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { isStandbyClusterTerm } from '../standby-cluster/remote.ts';
 import { watchdogLacks } from '../lease/rules-watchdog.ts';

@@ -1,7 +1,7 @@
 // Both sides of a successor check. The leader asks in its member key, and each standby answers in its own once it has replayed
 // the WAL that may carry the fault.
 import { leaderMember } from '../../layout/decode-cluster.ts';
-import { changed } from '../../model/changed.ts';
+import { changed } from '../../basics/changed.ts';
 import type { KornakCapabilities } from '../../model/cluster.ts';
 import { type Lsn, LSN_ZERO, maxLsn } from '../../model/lsn.ts';
 import type { Memory } from '../../model/memory.ts';

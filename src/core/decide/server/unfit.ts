@@ -1,7 +1,6 @@
 // Detects what prevents the local PostgreSQL from serving as primary, and finds healthier members.
-import { unionOf } from '../../election/election.ts';
 import { bytesBehind, clusterTimeline } from '../../election/remembered.ts';
-import { containsName } from '../../election/union.ts';
+import { containsName, unionOf } from '../../election/union.ts';
 import type { ClusterView, Member } from '../../model/cluster.ts';
 import type { VolumeHealth } from '../../model/health.ts';
 import { LSN_ZERO, type WalPosition } from '../../model/lsn.ts';

@@ -1,5 +1,5 @@
 // What a member remembers and publishes about its logical slots.
-import { changed } from '../../model/changed.ts';
+import { changed } from '../../basics/changed.ts';
 import type { KornakCapabilities } from '../../model/cluster.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 import type { PrimaryStatus, Slot, StandbyStatus } from '../../model/local-postgres.ts';
@@ -7,7 +7,7 @@ import type { SlotReport } from '../../model/logical-slot.ts';
 import { named } from '../../model/slot-record.ts';
 import { carriesSlots, isUsableFeedSlot } from '../../slots/carried-slots.ts';
 import { slotStalls } from '../../slots/idle-slots.ts';
-import type { SlotMemory } from '../../slots/slot-memory.ts';
+import type { SlotMemory } from '../../model/memory/slots.ts';
 import type { Context } from '../context.ts';
 import { slotsWanted } from './copy-slots.ts';
 import { slotSettingsOf } from './slot-context.ts';

@@ -1,7 +1,7 @@
 // Slots that a server had before Kornak took it over have consumers that the configuration does not know yet.
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { isList } from '../../layout/fields.ts';
-import { slotNameOf } from '../../layout/slot-name.ts';
+import { slotNameOf } from '../../basics/slot-name.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import type { Sender, Slot } from '../../model/local-postgres.ts';
 import { isTableSyncSlot } from '../../model/logical-slot.ts';

@@ -1,11 +1,11 @@
-import { slotNameOf } from '../../layout/slot-name.ts';
+import { slotNameOf } from '../../basics/slot-name.ts';
 import type { PrimaryStatus } from '../../model/local-postgres.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { Step, StepKind } from '../../model/plan.ts';
 import { announcedMoves, type AnnouncedSlots } from '../../slots/announced-moves.ts';
 import { planSlots, type SlotInput } from '../../slots/plan-slots.ts';
 import { statusOfLeader } from '../../slots/status-of-leader.ts';
-import type { SlotMemory } from '../../slots/slot-memory.ts';
+import type { SlotMemory } from '../../model/memory/slots.ts';
 import type { Context, EventDraft, Ruling } from '../context.ts';
 import { LIMITS } from '../limits.ts';
 import { leadsStandby } from '../standby-cluster/remote.ts';

@@ -1,8 +1,8 @@
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
-import { slotNameOf } from '../../layout/slot-name.ts';
+import { slotNameOf } from '../../basics/slot-name.ts';
 import type { KornakCapabilities } from '../../model/cluster.ts';
 import type { Memory } from '../../model/memory.ts';
-import type { SlotMemory } from '../../slots/slot-memory.ts';
+import type { SlotMemory } from '../../model/memory/slots.ts';
 import { slotReadiness } from '../../slots/slot-readiness.ts';
 import { upstreamsOf } from '../../topology/whom-to-follow.ts';
 import { type Context, type EventDraft, memberOf } from '../context.ts';

@@ -2,10 +2,18 @@
 // leader.
 import type { Memory } from '../../model/memory.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
-import type { Context, HeldLease, Rule, Ruling } from '../context.ts';
-import { hasNewSettings, settingsGiven, settingsWith, startJob } from '../context.ts';
+import {
+  type Context,
+  hasNewSettings,
+  type HeldLease,
+  type Rule,
+  type Ruling,
+  settingsGiven,
+  settingsWith,
+  startJob,
+} from '../context.ts';
 import { failsafeTask } from '../failsafe/failsafe-task.ts';
-import type { Task } from '../leader/leading.ts';
+import { levelOfTasks, type Task } from '../leader/leading.ts';
 import { LIMITS } from '../limits.ts';
 import { resumePausedReplay } from '../replica/paused-replay.ts';
 import { plannedStop } from '../server/planned-stop.ts';
@@ -14,9 +22,8 @@ import { releaseStep } from '../lease/release.ts';
 import { slotTask, statusTask } from '../slots/slot-tasks.ts';
 import { chooseSuccessor } from '../operator/successor.ts';
 import { dueOf } from '../operator/due.ts';
-import { sameUpstream } from '../replica/upstream.ts';
+import { sameUpstream } from '../../topology/upstream.ts';
 import { surelyWritesNothing } from '../lease/writes-nothing.ts';
-import { levelOfTasks } from '../leader/leading.ts';
 import { isDemotedForSwitch } from '../../model/cluster-switch.ts';
 
 interface StandbyLeader {

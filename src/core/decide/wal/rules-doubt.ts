@@ -10,7 +10,7 @@ import { asError } from '../problem-ruling.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { comparePositions, positionToText, type WalPosition } from '../../model/lsn.ts';
 import { containsName, currentVotes, unionOf } from '../../election/union.ts';
-import { sameUpstream } from '../replica/upstream.ts';
+import { sameUpstream } from '../../topology/upstream.ts';
 import { isVoter } from '../replica/healing.ts';
 import { mayStream } from '../server/rules-down.ts';
 import type { ClusterView } from '../../model/cluster.ts';

@@ -9,7 +9,7 @@ import { currentVotes, unionOf } from '../../election/union.ts';
 import { probedPosition } from '../../election/contenders.ts';
 import { clusterTimeline } from '../../election/remembered.ts';
 import { absentMembers } from './wal-state.ts';
-import { slotNameOf } from '../../layout/slot-name.ts';
+import { slotNameOf } from '../../basics/slot-name.ts';
 
 export interface WalSource {
   readonly name: string;

@@ -12,7 +12,7 @@ import { positionOf } from '../failover/vacant.ts';
 import { predatesRestore } from '../../model/restore.ts';
 import { hasLostFiles } from '../../model/fitness.ts';
 import { isNeverLeader } from '../../model/tags.ts';
-import { slotNameOf } from '../../layout/slot-name.ts';
+import { slotNameOf } from '../../basics/slot-name.ts';
 
 /** The candidate of a manual failover, with which an operator accepts data loss. */
 export function forcedCandidate(view: ClusterView | undefined): string | undefined {

@@ -1,7 +1,7 @@
 // Why a member is not running. Its key in etcd has only the state; the cause is in its events and its latest decision.
 import type { Received } from '../../../api/agent-api.ts';
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { callMember, documentOf } from '../../../client/call-member.ts';
 import { type CodeAndHint, codeLines } from '../../output/code-lines.ts';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import { nearestName } from '../../../core/settings/nearest-name.ts';
 import { commandGroup, subcommand, type FlagsOf, type InputOf } from '../../command-definition.ts';
 import { CLUSTER, FORMAT, JSON_OBJECT, PLAN_OPTIONS } from '../../shared-options.ts';

@@ -1,7 +1,7 @@
 // kornakctl operations. It needs only etcd, so it works from any machine and whoever started the operation.
 import { showProgress } from '../../../client/feature-client.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import { durationText } from '../../../core/model/units.ts';
 import { whyNotCancellable } from '../../../core/operations/admission.ts';
 import { isUnfinished, type OperationRecord, operationText, phaseText } from '../../../core/operations/record.ts';

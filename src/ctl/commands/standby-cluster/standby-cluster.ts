@@ -8,7 +8,7 @@ import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { isStandbyCluster } from '../../../core/settings/is-standby-cluster.ts';
 import { callMember, failureDetail } from '../../../client/call-member.ts';
 import { callFeature } from '../../../client/feature-client.ts';
-import { isRecord } from '../../../core/model/json-record.ts';
+import { isRecord } from '../../../core/basics/json-record.ts';
 import { OPERATION_ERRORS } from '../../../errors/operations.ts';
 import { localSeconds } from '../../output/local-time.ts';
 import { namedCluster, tryRead, readExisting } from '../../../client/read-cluster.ts';

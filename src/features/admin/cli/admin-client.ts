@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { httpUrlFrom } from '../../../api/client.ts';
 import { errorCode } from '../../../config/checks/observed.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
-import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import type { Client } from '../../../client/client.ts';
 import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
 import type { Session } from '../../../ctl/session.ts';

@@ -1,6 +1,6 @@
 // The addresses that the members and etcd have published.
 import type { Member } from '../../../core/model/cluster.ts';
-import { isRecord } from '../../../core/model/json-record.ts';
+import { isRecord } from '../../../core/basics/json-record.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { EtcdStore } from '../../../store/etcd-store.ts';
 

@@ -1,6 +1,6 @@
 // Kornak's own limits on runaway applications. Setup writes them into new clusters, and doctor and tune propose them to the others.
 import { recordField } from '../../../core/layout/fields.ts';
-import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import type { Proposal } from './propose.ts';
 
 /** Each name is a path in the dynamic configuration. None needs a restart. */

@@ -1,5 +1,5 @@
 // One attempt to reach a receiver, and the record of such attempts.
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import { HIDDEN, maskedForMessage } from '../../../core/settings/mask.ts';
 import type { AttemptHistory } from '../status.ts';
 

@@ -1,5 +1,5 @@
 // What a channel sends. A webhook and a command get the notification as JSON, and people get its text.
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import { CONDITIONS, runbookReference } from '../../health/catalog.ts';
 import type { Severity } from '../../health/condition.ts';
 import { type Finding, keyOf } from '../../health/verdict.ts';

@@ -2,7 +2,7 @@
 import { shownMembers } from '../../../api/status/cluster-document.ts';
 import type { ClusterReading } from '../../../client/client.ts';
 import type { FoundMembers } from '../../../client/members/find.ts';
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import { CONDITIONS } from '../../health/catalog.ts';
 import { listText } from '../../health/condition.ts';
 import { sharedSettings } from '../../health/shared-settings.ts';

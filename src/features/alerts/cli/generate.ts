@@ -5,7 +5,7 @@ import { stringify } from 'yaml';
 import { httpUrlFrom } from '../../../api/client.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { isFeatureConfigured } from '../../../config/features/feature-settings.ts';
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
 import { Refusal } from '../../../system/refusal.ts';

@@ -1,4 +1,4 @@
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import { rowsFormat } from '../../../ctl/output/format.ts';
 import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';

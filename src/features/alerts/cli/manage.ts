@@ -1,5 +1,5 @@
 // kornakctl alerts test, silence, unsilence, forget and retry.
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import type { FeatureCall } from '../../../client/feature-client.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';

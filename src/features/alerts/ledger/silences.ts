@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import { ALERT_NAMES, CONDITIONS, isAlertName } from '../../health/catalog.ts';
 import type { SilenceRequest } from '../status.ts';
 import { type Ledger, type Silence, SILENCES_MAX } from './ledger.ts';

@@ -1,6 +1,6 @@
 // When alerts fire and resolve.
 import { createHash } from 'node:crypto';
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import { CONDITIONS } from '../../health/catalog.ts';
 import { type Finding, keyOf, type Subject, type Verdict } from '../../health/verdict.ts';
 import type { HeldBy } from '../status.ts';

@@ -23,7 +23,7 @@ import { announceExpiry, holdLines, showBackupPlan } from './plan.ts';
 import { leaderOf } from './shared.ts';
 import { reportingFailure } from '../../../ctl/output/json-failure.ts';
 import { timeToText } from '../../../ctl/typed-time.ts';
-import { olderAgentProblem } from '../../../core/settings/kept-backups.ts';
+import { olderAgentProblem } from '../../../core/config-change/kept-backups.ts';
 import { keepLines, releaseLines, untilOf } from './keeping.ts';
 import type { OperationFlags } from '../commands.ts';
 

@@ -1,5 +1,5 @@
 // Chooses the backup of each week, month and year. The settings only add and extend marks. Shortening one takes an operator. Pure.
-import { PERIOD_KINDS, type PeriodKind } from '../../../core/settings/kept-backups.ts';
+import { PERIOD_KINDS, type PeriodKind } from '../../../core/config-change/kept-backups.ts';
 import { endMs, type Keeping, keepingOf, type Mark, type Marked } from '../../repository/marks.ts';
 import type { BackupType } from '../../repository/status.ts';
 import { type RetentionFacts, SKEW_MS } from '../operations/retention.ts';

@@ -1,5 +1,5 @@
 // Weeks, months and years in a time zone. A week begins on Monday. Pure.
-import type { PeriodKind } from '../../../core/settings/kept-backups.ts';
+import type { PeriodKind } from '../../../core/config-change/kept-backups.ts';
 
 const DAY_MS = 86_400_000;
 const NAME_LENGTHS = { weekly: 10, monthly: 7, yearly: 4 };

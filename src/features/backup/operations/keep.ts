@@ -1,5 +1,5 @@
 // Keeps a backup beyond the ordinary retention, and releases it.
-import { olderAgentProblem } from '../../../core/settings/kept-backups.ts';
+import { olderAgentProblem } from '../../../core/config-change/kept-backups.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import {

@@ -6,7 +6,7 @@ import { callAgent } from '../../../client/call-agent.ts';
 import { memberAt } from '../../../client/members/find.ts';
 import { type MemberProbe, probeMember } from '../../../client/members/probe.ts';
 import { isRunningPrimary } from '../../../client/members/roles.ts';
-import { slotNameOf } from '../../../core/layout/slot-name.ts';
+import { slotNameOf } from '../../../core/basics/slot-name.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import type { OperationRecord } from '../../../core/operations/record.ts';
 import { sharedSettings } from '../../health/shared-settings.ts';

@@ -2,7 +2,7 @@
 import { addressOf } from '../../../api/status/cluster-document.ts';
 import type { MemberStatus } from '../../../client/members/status.ts';
 import type { MemberData } from '../../../core/model/cluster.ts';
-import { isRecord } from '../../../core/model/json-record.ts';
+import { isRecord } from '../../../core/basics/json-record.ts';
 import { lsnToText } from '../../../core/model/lsn.ts';
 import { withoutSecrets } from '../../../core/settings/hidden-secrets.ts';
 import { masked } from '../../../core/settings/mask.ts';

@@ -1,7 +1,7 @@
 // Operation records as the pages show them.
 import { type FinishedStep, stepText } from '../../../client/operations/rolling-restart.ts';
 import { isList, textField } from '../../../core/layout/fields.ts';
-import { isRecord, type JsonRecord } from '../../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../../core/basics/json-record.ts';
 import { isUnfinished, type OperationRecord, progressText } from '../../../core/operations/record.ts';
 import { masked } from '../../../core/settings/mask.ts';
 import { shownProblem } from '../failure.ts';

@@ -9,7 +9,7 @@ import { absentMembers } from '../../../client/members/roles.ts';
 import { mapAt } from '../../../config/sources/config-document.ts';
 import { hostPortText } from '../../../config/values/address.ts';
 import { textField } from '../../../core/layout/fields.ts';
-import { slotNameOf } from '../../../core/layout/slot-name.ts';
+import { slotNameOf } from '../../../core/basics/slot-name.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { DISK_ERRORS } from '../../../errors/features/disk.ts';
 import { Refusal } from '../../../system/refusal.ts';

@@ -1,6 +1,6 @@
 // Members run the same versions and settings, agree on the time, and are the only ones to start their PostgreSQL.
 import { recordField } from '../../../core/layout/fields.ts';
-import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import { serverVersion } from '../../../core/model/server-version.ts';
 import { durationText } from '../../../core/model/units.ts';
 import { masked } from '../../../core/settings/mask.ts';

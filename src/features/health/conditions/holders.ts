@@ -1,5 +1,5 @@
 // The conditions in which one client keeps PostgreSQL from cleaning up. sessions.ts has the primary's own transactions.
-import { slotNameOf } from '../../../core/layout/slot-name.ts';
+import { slotNameOf } from '../../../core/basics/slot-name.ts';
 import { durationText, sizeText } from '../../../core/model/units.ts';
 import { type Conditions, eachServer, type Fix, type Symptom, type Symptoms } from '../condition.ts';
 import type { HolderFacts } from '../facts/holders.ts';

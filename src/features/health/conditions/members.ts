@@ -1,6 +1,6 @@
 // Every member's agent and PostgreSQL are up.
 import { lateText } from '../../../client/time-limits.ts';
-import { slotNameOf } from '../../../core/layout/slot-name.ts';
+import { slotNameOf } from '../../../core/basics/slot-name.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import {
   assessed,

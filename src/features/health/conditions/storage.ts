@@ -1,7 +1,7 @@
 // What makes WAL accumulate.
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
-import { slotNameOf } from '../../../core/layout/slot-name.ts';
-import { isRecord } from '../../../core/model/json-record.ts';
+import { slotNameOf } from '../../../core/basics/slot-name.ts';
+import { isRecord } from '../../../core/basics/json-record.ts';
 import { durationText, sizeText } from '../../../core/model/units.ts';
 import {
   type Condition,

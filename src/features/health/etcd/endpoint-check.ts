@@ -1,6 +1,6 @@
 // Measures one etcd endpoint. It only reads.
 import { lateText, TIMER_SLACK_MS } from '../../../client/time-limits.ts';
-import { isRecord, type JsonRecord } from '../../../core/model/json-record.ts';
+import { isRecord, type JsonRecord } from '../../../core/basics/json-record.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { concernsOneMember } from '../../../store/gateway-error.ts';
 import type { Reply } from '../../../store/gateway-reply.ts';

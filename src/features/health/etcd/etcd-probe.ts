@@ -1,5 +1,5 @@
 import type { LocalConfig } from '../../../config/local-config.ts';
-import { isRecord } from '../../../core/model/json-record.ts';
+import { isRecord } from '../../../core/basics/json-record.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { withMembers } from '../../../store/discovery.ts';
 import { etcdOptionsOf } from '../../../store/etcd-access.ts';

@@ -1,7 +1,7 @@
 // Judges the leader's slices as they are recorded. What is usual is kept in etcd, because the next leader has no history as a
 // primary, and this one's may be gone.
 import { z } from 'zod';
-import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import type { FeatureContext, FeatureKeys } from '../../feature.ts';
 import type { Silence, Trends } from '../../health/facts/trends.ts';
 import { errorText } from '../../query.ts';

@@ -8,7 +8,7 @@ import { OTHER_STORES } from '../../../config/review/review-stores.ts';
 import type { ConfigDocument } from '../../../config/sources/config-document.ts';
 import { decodeText } from '../../../config/yaml/decode-text.ts';
 import { keysFor } from '../../../core/layout/keys.ts';
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import type { GlobalOptions } from '../../../ctl/command-definition.ts';
 import { confirmPlan, endDryRun } from '../../../ctl/confirm-plan.ts';
 import type { Terminal } from '../../../ctl/terminal/terminal.ts';

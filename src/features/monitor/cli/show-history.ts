@@ -1,7 +1,7 @@
 // kornakctl stats load, stats growth, and stats queries for a period.
 import { findMembers, memberNamed, requireMembers } from '../../../client/members/find.ts';
 import { namedCluster } from '../../../client/read-cluster.ts';
-import { slotNameOf } from '../../../core/layout/slot-name.ts';
+import { slotNameOf } from '../../../core/basics/slot-name.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { clusterGrowth, clusterLoad, type HistorySource, withNextStep } from '../../history/cluster-history.ts';
 import type { ClusterGrowth, LoadReport, PeriodQuery } from '../../history/model.ts';

@@ -1,6 +1,6 @@
 // `kornakctl probe`. It exits with 1 if an endpoint or the commit fails.
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { withJsonFailure } from '../../../ctl/output/json-failure.ts';

@@ -1,7 +1,7 @@
 // Writes a pgBackRest configuration to a private directory. The user's own files in /etc are never read or changed.
 import { join } from 'node:path';
 import { BUCKET_TYPES, locationOf } from '../../../config/features/backup-repository.ts';
-import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import { Redacted } from '../../../core/model/redacted.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';

@@ -1,6 +1,6 @@
 // Runs pgBackRest.
 import type { Storage } from '../../../config/features/backup-repository.ts';
-import { versionFacts } from '../../../core/model/major-versions.ts';
+import { versionFacts } from '../../../core/basics/major-versions.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';

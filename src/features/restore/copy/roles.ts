@@ -1,6 +1,6 @@
 // Gives the agent's roles their configured passwords. If those changed after the target, the agent and the replicas would be locked out.
 import { recordFromJson } from '../../../core/layout/fields.ts';
-import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import { literal } from '../../../core/model/sql-quote.ts';
 import { roleStatements } from '../../../postgres/jobs/bootstrap/create-roles.ts';
 import type { Login } from '../../../postgres/access/base/options.ts';

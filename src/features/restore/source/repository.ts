@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { isBucket, locationOf } from '../../../config/features/backup-repository.ts';
 import { type BackupSettings, repositoriesOf, type RepositoryName } from '../../../config/features/backup.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
-import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';

@@ -1,5 +1,5 @@
 import { spacedJson } from '../../../core/layout/compact-json.ts';
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import type { Session } from '../../../ctl/session.ts';
 import type { Terminal } from '../../../ctl/terminal/terminal.ts';

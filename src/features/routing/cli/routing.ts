@@ -1,6 +1,6 @@
 import { spacedJson } from '../../../core/layout/compact-json.ts';
 import { recordFromJson } from '../../../core/layout/fields.ts';
-import { oneLine } from '../../../core/layout/one-line.ts';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { callFeature } from '../../../client/feature-client.ts';

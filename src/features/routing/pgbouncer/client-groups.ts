@@ -1,5 +1,5 @@
 // Finds who holds most of a PgBouncer's client connections. PostgreSQL does not see the idle ones.
-import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import type { ClientUsage } from '../driver.ts';
 import type { ClientGroup } from '../status.ts';
 import type { AdminConsole } from './console.ts';

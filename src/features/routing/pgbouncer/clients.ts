@@ -2,7 +2,7 @@
 // etcd, and only for a list of sessions or for doctor. application_name_add_host would instead cost a SET whenever a connection changes clients.
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import { deadlineIn, poll, within } from '../../../system/deadline.ts';
 import type { FeatureContext } from '../../feature.ts';
 import { logFailure } from '../../host/problem-of.ts';

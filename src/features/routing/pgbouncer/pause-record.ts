@@ -1,6 +1,6 @@
 // The record of the latest pause. A restarted router continues from it. The resumer and the gate check it before they act.
 import { countField, textField } from '../../../core/layout/fields.ts';
-import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import { storedFile } from '../../../system/stored-file.ts';
 import { replaceFile } from '../../../system/write-file.ts';
 import { type Hold, VERSION } from '../records.ts';

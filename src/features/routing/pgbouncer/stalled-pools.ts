@@ -1,5 +1,5 @@
 // Finds pools whose queue does not move. PgBouncer's maxwait misses them if each waiting client is dropped after a short time.
-import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import type { AdminConsole } from './console.ts';
 
 export class StalledPools {

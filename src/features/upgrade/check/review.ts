@@ -1,6 +1,6 @@
 // Turns what is known about the cluster into a plan, with its problems and warnings. Pure.
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
-import { OLDEST_MANAGED_MAJOR } from '../../../core/model/major-versions.ts';
+import { OLDEST_MANAGED_MAJOR } from '../../../core/basics/major-versions.ts';
 import { UPGRADE } from '../../../core/model/restore.ts';
 import { isNeverLeader } from '../../../core/model/tags.ts';
 import { durationText } from '../../../core/model/units.ts';

@@ -1,6 +1,6 @@
 // What the table of major versions means for one upgrade. Pure.
 import type { ClusterView } from '../../../core/model/cluster.ts';
-import { MAJOR_VERSIONS, unknownVersionProblem, versionFacts } from '../../../core/model/major-versions.ts';
+import { MAJOR_VERSIONS, unknownVersionProblem, versionFacts } from '../../../core/basics/major-versions.ts';
 import { integerFromText } from '../../../core/settings/quantity.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import type { UpgradeRequest } from '../protocol.ts';

@@ -1,7 +1,7 @@
 // A directory beside the data in which the upgrade runs servers of its own. No client can reach them, and they run no jobs.
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { versionFacts } from '../../../core/model/major-versions.ts';
+import { versionFacts } from '../../../core/basics/major-versions.ts';
 import { isRecoveryParameter } from '../../../core/settings/recovery-parameters.ts';
 import { writersOf } from '../../../postgres/jobs/context/copy-programs.ts';
 import { confLine } from '../../../postgres/access/conf/postgresql-conf.ts';

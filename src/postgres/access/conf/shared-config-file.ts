@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { compactJson } from '../../../core/layout/compact-json.ts';
 import { recordFromJson } from '../../../core/layout/fields.ts';
-import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import type { PostgresOptions } from '../base/options.ts';
 import { unfinishedWork } from '../data/unfinished-mark.ts';
 import { readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';

@@ -1,6 +1,6 @@
 // Decodes global/pg_control without starting pg_controldata, which would delay every change of leader.
 import { lsn } from '../../../core/model/lsn.ts';
-import { MAJOR_VERSIONS } from '../../../core/model/major-versions.ts';
+import { MAJOR_VERSIONS } from '../../../core/basics/major-versions.ts';
 import { CHECKSUMS_ON, CONTROL_STATES, type ControlFile } from './control-data.ts';
 import { crc32c } from './crc32c.ts';
 

@@ -1,6 +1,6 @@
 import type { Job } from '../../../core/model/job.ts';
 import type { DataDirectory } from '../../../core/model/local-postgres.ts';
-import { unknownVersionProblem } from '../../../core/model/major-versions.ts';
+import { unknownVersionProblem } from '../../../core/basics/major-versions.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { atMost, type Deadline, remainingMs } from '../../../system/deadline.ts';
 import { OneAtATime } from '../../../system/one-at-a-time.ts';

@@ -2,7 +2,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DivergenceRecord } from '../../../core/model/divergence-record.ts';
 import { textField } from '../../../core/layout/fields.ts';
-import type { JsonRecord } from '../../../core/model/json-record.ts';
+import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { storedFile } from '../../../system/stored-file.ts';
 import { JobFailure } from '../../access/base/job-failure.ts';

@@ -4,7 +4,7 @@ import { controlledParameter, isFixedParameter } from '../../../core/settings/co
 import { isParameterName, parameterText } from '../../../core/settings/parameter-text.ts';
 import type { SettingMap } from '../../../core/settings/read-settings.ts';
 import { shownValue } from '../../../core/settings/setting-problem.ts';
-import type { Means, TrialLine } from '../../../core/settings/settings-trial.ts';
+import type { Means, TrialLine } from '../../../core/config-change/settings-trial.ts';
 import { confLine } from '../../access/conf/postgresql-conf.ts';
 import { type Catalogue, catalogueFlaw, type Flaw, rangeFlaw } from './catalogue.ts';
 import { askPostgres, putFile, type TrialPlace } from './trial-place.ts';

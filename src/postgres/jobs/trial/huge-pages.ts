@@ -2,7 +2,7 @@
 // because the running server holds the pages, so this compares the need with the kernel's counts.
 import { join } from 'node:path';
 import { sizeText } from '../../../core/model/units.ts';
-import type { TrialLine } from '../../../core/settings/settings-trial.ts';
+import type { TrialLine } from '../../../core/config-change/settings-trial.ts';
 import { atMost } from '../../../system/deadline.ts';
 import { runProgram } from '../../../system/run-program.ts';
 import { reasonOf } from '../../access/base/job-failure.ts';

@@ -1,7 +1,7 @@
 // Checks the requirements on this host and this data that a scratch cluster cannot test.
 import { createServer } from 'node:net';
 import { dirname, resolve } from 'node:path';
-import { versionFacts } from '../../../core/model/major-versions.ts';
+import { versionFacts } from '../../../core/basics/major-versions.ts';
 import type { ServerParameter } from '../../../core/settings/server-parameters.ts';
 import { type Deadline, within } from '../../../system/deadline.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';

@@ -4,7 +4,7 @@ import { sizeText } from '../../../core/model/units.ts';
 import type { SettingMap } from '../../../core/settings/read-settings.ts';
 import type { RoleSettings } from '../../../core/settings/role-settings.ts';
 import type { ServerParameter } from '../../../core/settings/server-parameters.ts';
-import type { Means, TrialLine } from '../../../core/settings/settings-trial.ts';
+import type { Means, TrialLine } from '../../../core/config-change/settings-trial.ts';
 import { directoriesOf, parametersOf } from '../../access/conf/configuration-files.ts';
 import { configDirOf, confNamesOf, type PostgresOptions } from '../../access/base/options.ts';
 import { confLine } from '../../access/conf/postgresql-conf.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { decodeDynamicConfig } from '../../../../src/core/settings/dynamic-config.ts';
-import { newRefusals } from '../../../../src/core/settings/new-refusals.ts';
+import { newRefusals } from '../../../../src/core/config-change/new-refusals.ts';
 
 const read = (section: unknown, more: Record<string, unknown> = {}) =>
   decodeDynamicConfig({ standby_cluster: section, ...more });

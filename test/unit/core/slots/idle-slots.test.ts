@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { slotStalls, type SlotStalls, slotsToGiveUp } from '../../../../src/core/slots/idle-slots.ts';
+import { slotStalls, slotsToGiveUp } from '../../../../src/core/slots/idle-slots.ts';
+import type { SlotStalls } from '../../../../src/core/model/memory/slots.ts';
 import { at, physicalSlot } from '../../../support/core-builders.ts';
 
 const GB = 2 ** 30;

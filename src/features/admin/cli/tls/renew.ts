@@ -1,6 +1,6 @@
 // kornakctl tls renew. Every member checks its new certificates before any member installs one.
 import { join, resolve } from 'node:path';
-import { oneLine } from '../../../../core/layout/one-line.ts';
+import { oneLine } from '../../../../core/basics/one-line.ts';
 import { namedCluster, readExisting } from '../../../../client/read-cluster.ts';
 import type { Session } from '../../../../ctl/session.ts';
 import { ADMIN_ERRORS } from '../../../../errors/features/admin.ts';

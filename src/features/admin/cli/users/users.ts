@@ -1,6 +1,6 @@
 // kornakctl user and database. The leader plans and runs the SQL; this side reads the password and turns it into a verifier.
 import { secretFromText } from '../../../../config/sources/secret-files.ts';
-import { oneLine } from '../../../../core/layout/one-line.ts';
+import { oneLine } from '../../../../core/basics/one-line.ts';
 import type { Member } from '../../../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../../../client/read-cluster.ts';
 import { type Cell, cell, printedRows } from '../../../../ctl/output/print-rows.ts';

@@ -1,7 +1,7 @@
 import type { PendingRestart, StartupParameter } from '../model/restart.ts';
-import { COMMAND_LINE_PARAMETERS } from './controlled-parameters.ts';
-import type { SettingMap } from './read-settings.ts';
-import { type FixedParameters, serverParameters } from './server-parameters.ts';
+import { COMMAND_LINE_PARAMETERS } from '../settings/controlled-parameters.ts';
+import type { SettingMap } from '../settings/read-settings.ts';
+import { type FixedParameters, serverParameters } from '../settings/server-parameters.ts';
 
 const NO_FIXED_PARAMETERS = { listenAddresses: '', port: 0, clusterName: '', majorVersion: 0 };
 const LISTEN: ReadonlySet<string> = new Set(['listen_addresses', 'port']);

@@ -1,5 +1,5 @@
 import type { Member } from '../model/cluster.ts';
-import type { DynamicConfig } from './dynamic-config.ts';
+import type { DynamicConfig } from '../settings/dynamic-config.ts';
 import { isNeverSync } from '../model/sync-tags.ts';
 
 /** A warning if synchronous mode is on and the cluster has too few eligible members for synchronous_node_count. */

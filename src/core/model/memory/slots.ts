@@ -1,8 +1,5 @@
-import type { MemberSlotsSeen } from './member-slots-seen.ts';
-import type { SlotReadiness } from './slot-readiness.ts';
-import type { Slot } from '../model/local-postgres.ts';
-import type { WalPosition } from '../model/lsn.ts';
-import type { SlotStalls } from './idle-slots.ts';
+import type { Slot } from '../local-postgres.ts';
+import type { Lsn, WalPosition } from '../lsn.ts';
 
 /** Slot state that is kept between cycles. Times are on the boot clock. */
 export interface SlotMemory {
@@ -53,3 +50,35 @@ export const NO_SLOT_MEMORY: SlotMemory = {
   clashesReported: '',
   readiness: undefined,
 };
+
+/** When the leader last saw each member whose slot it keeps, by slot name. Valid for one term. */
+export interface MemberSlotsSeen {
+  readonly term: number;
+  readonly atMs: Readonly<Record<string, number>>;
+}
+
+/**
+ * Whether a standby's copied logical slots are usable. A copy can be decoded from only if the leader has retained the
+ * catalog rows that it needs from the start. The slot file does not show that.
+ */
+export interface SlotReadiness {
+  /** A new term or a server restart resets the state. */
+  readonly term: number;
+  readonly startedAt: string;
+  /** By slot: the `catalog_xmin` of the leader's slot when the leader was first seen to retain rows for this standby. */
+  readonly floors: Readonly<Record<string, number>>;
+  /** Usable after a failover. */
+  readonly ready: readonly string[];
+  /** Not known to be usable. */
+  readonly unready: readonly string[];
+}
+
+/** Since when a slot has had WAL to read, without its consumer confirming any. */
+export interface SlotStall {
+  readonly lsn: Lsn;
+  readonly sinceMs: number;
+  /** The primary's position at that time. */
+  readonly flushLsn: Lsn;
+}
+
+export type SlotStalls = ReadonlyMap<string, SlotStall>;

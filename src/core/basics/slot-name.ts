@@ -1,4 +1,4 @@
-import { memoized } from '../model/memoized.ts';
+import { memoized } from './memoized.ts';
 
 const MAX_LENGTH = 63;
 /** Most member names are already valid slot names. */

@@ -1,5 +1,5 @@
-import type { Upstream } from '../../model/local-postgres.ts';
-import { memoized } from '../../model/memoized.ts';
+import type { Upstream } from '../model/local-postgres.ts';
+import { memoized } from '../basics/memoized.ts';
 
 const DEFAULT_PORT = 5432;
 const PORT_MAX = 65_535;

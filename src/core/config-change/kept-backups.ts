@@ -2,7 +2,7 @@
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { ClusterView } from '../model/cluster.ts';
-import { isRecord } from '../model/json-record.ts';
+import { isRecord } from '../basics/json-record.ts';
 
 export const KEEPS_BACKUPS_CAPABILITY = 'keeps-backups';
 export const PERIOD_KINDS = ['weekly', 'monthly', 'yearly'] as const;

@@ -1,6 +1,6 @@
 import { compactJson, contentEquals } from '../layout/compact-json.ts';
-import { isRecord } from '../model/json-record.ts';
-import type { SettingMap } from './read-settings.ts';
+import { isRecord } from '../basics/json-record.ts';
+import type { SettingMap } from '../settings/read-settings.ts';
 
 /** The dotted paths at which two configurations differ, down to single parameters. Values are omitted because they may be secrets. */
 export function changedPaths(before: SettingMap, after: SettingMap, depth = 3): readonly string[] {

@@ -1,5 +1,5 @@
-import { decodeDynamicConfig } from './dynamic-config.ts';
-import { settingProblemToText } from './setting-problem.ts';
+import { decodeDynamicConfig } from '../settings/dynamic-config.ts';
+import { settingProblemToText } from '../settings/setting-problem.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { isMigrating } from '../model/migration.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
