@@ -1,4 +1,4 @@
-import { LIMITS } from '../../src/core/decide/limits.ts';
+import { LIMITS } from '../../src/core/decide/context/limits.ts';
 import { comparePositions, positionToText } from '../../src/core/model/lsn.ts';
 import { heldBy } from '../database/disk.ts';
 import { type Branch, contains, positionOf, type WalEnd } from '../database/wal.ts';

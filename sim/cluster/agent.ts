@@ -2,7 +2,7 @@ import { EXIT_UPGRADE } from '../../src/core/model/exit-upgrade.ts';
 import { differs } from '../../src/core/basics/changed.ts';
 import { situationToText } from '../../src/core/model/situation.ts';
 import { decide } from '../../src/core/decide/decide.ts';
-import { ANYWHERE, DECISION_TABLE } from '../../src/core/decide/decision-table.ts';
+import { ANYWHERE, DECISION_TABLE } from '../check/decision-table.ts';
 import type { Beat } from '../../src/core/model/leader-signs.ts';
 import type { Decision } from '../../src/core/model/plan.ts';
 import type { CallbackCall, CallbackRole } from '../../src/core/model/callback.ts';

@@ -1,5 +1,5 @@
 // Invariant A8: planned work never empties /sync while a spare replica streams, and does not wait for one that is frozen.
-import { LIMITS } from '../../src/core/decide/limits.ts';
+import { LIMITS } from '../../src/core/decide/context/limits.ts';
 import { Convergence } from '../check/convergence.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { SimMember } from '../cluster/member.ts';

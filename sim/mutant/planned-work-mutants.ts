@@ -3,7 +3,7 @@ import type { Step } from '../../src/core/model/plan.ts';
 import { isNeverSync } from '../../src/core/model/sync-tags.ts';
 import { withOnlyPlannedWork } from '../fault/planned-work.ts';
 import type { Mutant } from './mutant.ts';
-import { LIMITS } from '../../src/core/decide/limits.ts';
+import { LIMITS } from '../../src/core/decide/context/limits.ts';
 
 function stoppedIfLeaving(member: Member): Member {
   return isNeverSync(member.data.tags) ? { ...member, data: { ...member.data, state: 'stopped' } } : member;

@@ -1,4 +1,4 @@
-import { LIMITS } from '../core/decide/limits.ts';
+import { LIMITS } from '../core/decide/context/limits.ts';
 import type { JobKind } from '../core/model/job.ts';
 import type { LocalPostgres } from '../core/model/local-postgres.ts';
 import type { Observation } from '../core/model/observation.ts';

@@ -24,9 +24,9 @@ import { observe } from './observe.ts';
 import { type ReviewConfig, ErrorReporter } from './cluster/error-reporter.ts';
 import { type Parts, type RuntimePorts, wire } from './wiring.ts';
 import { decisionLines, type LastLogged } from './decision-log.ts';
-import { LIMITS } from '../core/decide/limits.ts';
-import { loginTargets, unreachedLeader } from '../core/decide/replica/login-targets.ts';
-import { collationContext } from '../core/decide/server/collation-context.ts';
+import { LIMITS } from '../core/decide/context/limits.ts';
+import { loginTargets, unreachedLeader } from '../core/decide/questions/replica/login-targets.ts';
+import { collationContext } from '../core/decide/questions/server/collation-context.ts';
 
 const EXIT_BROKEN = 70;
 /** Bounds the repeats of one observation. A restore has fewer phases than this. */

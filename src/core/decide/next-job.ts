@@ -1,5 +1,5 @@
 import type { Job } from '../model/job.ts';
-import type { Context, Rule } from './context.ts';
+import type { Context, Rule } from './context/context.ts';
 
 export type LaterRules = () => readonly Rule[];
 

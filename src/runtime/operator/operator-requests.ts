@@ -26,8 +26,8 @@ import type { HeartbeatSender } from '../peers/heartbeat-sender.ts';
 import type { Requests } from './requests.ts';
 import type { Transactor } from '../cluster/transactor.ts';
 import type { RefusedLogin } from '../../core/model/fitness.ts';
-import { loginTargets } from '../../core/decide/replica/login-targets.ts';
-import { allowsRemoval } from '../../core/decide/replica/unrewindable.ts';
+import { loginTargets } from '../../core/decide/questions/replica/login-targets.ts';
+import { allowsRemoval } from '../../core/decide/actions/unrewindable.ts';
 import { effectiveConfig } from '../../core/settings/effective-config.ts';
 
 /** Timeout for etcd writes made for an operator's request. */

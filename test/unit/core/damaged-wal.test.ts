@@ -35,8 +35,8 @@ import { WAL_PROBLEMS, type WalReport } from '../../../src/core/model/wal-report
 import type { WalPosition } from '../../../src/core/model/lsn.ts';
 import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
 import { decodeTerm, encodeTerm } from '../../../src/core/layout/own-keys.ts';
-import { confirmedNow } from '../../../src/core/decide/wal/record-evidence.ts';
-import { makeContext } from '../../../src/core/decide/context.ts';
+import { confirmedNow } from '../../../src/core/decide/questions/wal/record-evidence.ts';
+import { makeContext } from '../../../src/core/decide/context/context.ts';
 
 const on1 = (lsn: number): WalPosition => ({ timeline: 1, lsn: at(lsn) });
 const sync = (leader: string, ...voters: string[]) => ({ value: syncOf(leader, voters), revision: 7 });

@@ -1,7 +1,7 @@
 // The server that ran post_bootstrap becomes the primary without a restart.
 import { expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
-import { LIMITS } from '../../../src/core/decide/limits.ts';
+import { LIMITS } from '../../../src/core/decide/context/limits.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import { unknown } from '../../../src/core/model/seen.ts';
 import { leaderKey, memory, NOW_MS, observation, primary, view } from '../../support/core-builders.ts';

@@ -1,7 +1,7 @@
 // Each stage of repairing a replica, and each way that a stage can end.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
-import { LIMITS } from '../../../src/core/decide/limits.ts';
+import { LIMITS } from '../../../src/core/decide/context/limits.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import type { Job, RunningJob } from '../../../src/core/model/job.ts';
 import type { LocalPostgres } from '../../../src/core/model/local-postgres.ts';

@@ -1,7 +1,7 @@
 // The conditions under which a member may give up its data. Each table changes one fact of a case that does.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
-import { LIMITS } from '../../../src/core/decide/limits.ts';
+import { LIMITS } from '../../../src/core/decide/context/limits.ts';
 import type { ClusterView, MemberData } from '../../../src/core/model/cluster.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
 import type { Observation } from '../../../src/core/model/observation.ts';

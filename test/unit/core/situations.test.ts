@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { RULES } from '../../../src/core/decide/rules.ts';
-import { ANYWHERE, DECISION_TABLE } from '../../../src/core/decide/decision-table.ts';
+import { ANYWHERE, DECISION_TABLE } from '../../../sim/check/decision-table.ts';
 import type { Job } from '../../../src/core/model/job.ts';
 import { memory, NOW_MS } from '../../support/core-builders.ts';
 import { observationOf, SITUATIONS } from '../../support/situations.ts';

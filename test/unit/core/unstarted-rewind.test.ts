@@ -1,7 +1,7 @@
 // A rewind that fails before pg_rewind starts, as it does with a directory of root in the data directory.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
-import { LIMITS } from '../../../src/core/decide/limits.ts';
+import { LIMITS } from '../../../src/core/decide/context/limits.ts';
 import type { Job, JobOutcome } from '../../../src/core/model/job.ts';
 import type { Observation } from '../../../src/core/model/observation.ts';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withHint } from '../../../src/core/decide/problem-ruling.ts';
+import { withHint } from '../../../src/core/decide/context/ruling.ts';
 import type { MemberData } from '../../../src/core/model/cluster.ts';
 import { REPLICATION_ERRORS } from '../../../src/errors/replication.ts';
 import { ProgressWatch, whyUnhealthy } from '../../../src/features/restore/run/await-cluster.ts';

@@ -1,7 +1,7 @@
+import { reindexBar } from '../../election/reindex-bar.ts';
 import { containsName, unionOf } from '../../election/union.ts';
 import { isNeverLeader } from '../../model/tags.ts';
-import type { Context } from '../context.ts';
-import { reindexBar } from '../../election/reindex-bar.ts';
+import type { Context } from '../context/context.ts';
 
 /** Whether etcd shows another running member that may acquire the leader lock, so that waiting for it makes sense. */
 export function mayOthersLead({ view, me }: Context): boolean {

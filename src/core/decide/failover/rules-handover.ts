@@ -1,10 +1,10 @@
 // Shortens a change of leader (docs/adr/0035-direct-handover.md). If none of these rules matches, the election runs in full.
 import { containsName, unionOf } from '../../election/union.ts';
 import type { ClusterView } from '../../model/cluster.ts';
-import type { Context, Rule, Ruling } from '../context.ts';
-import { deferralMs, isHandedOver } from './handover.ts';
-import { ownVote } from './rules-vacant.ts';
-import { vacant } from './vacant.ts';
+import type { Context, Rule, Ruling } from '../context/context.ts';
+import { deferralMs, isHandedOver } from '../questions/election/handover.ts';
+import { vacant } from '../questions/election/vacant.ts';
+import { ownVote } from '../rules/election/vote.ts';
 
 /** A requested candidate needs other votes only for a quorum, and votes from outside /sync are never counted. */
 function isVoteNeeded(view: ClusterView, me: string): boolean {

@@ -6,7 +6,7 @@ import { type Memory, revised } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 import { isSameName } from '../../sync/sync-names.ts';
-import { LIMITS } from '../limits.ts';
+import { LIMITS } from '../context/limits.ts';
 
 /** Remembers the facts about a primary that are needed after it has crashed. */
 export function noteCrash(mem: Memory, obs: Observation): Memory {

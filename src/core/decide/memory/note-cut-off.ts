@@ -1,5 +1,5 @@
-import type { FinishedJob, Job } from '../../model/job.ts';
 import { jobHas } from '../../model/job-kinds.ts';
+import type { FinishedJob, Job } from '../../model/job.ts';
 
 /** The job writes a configuration without primary_conninfo. */
 function removesUpstream(job: Job): boolean {

@@ -1,19 +1,19 @@
-import { backOffMs } from '../../model/back-off.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
+import { backOffMs } from '../../model/back-off.ts';
 import type { EventKind } from '../../model/event.ts';
-import type { FinishedJob } from '../../model/job.ts';
 import { JOB_KINDS } from '../../model/job-kinds.ts';
+import type { FinishedJob } from '../../model/job.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { RoleSeen } from '../../model/memory/server.ts';
 import type { Observation } from '../../model/observation.ts';
-import { holdOffMs, LIMITS } from '../limits.ts';
-import type { EventDraft } from '../context.ts';
-import { promotedEvent } from '../failover/promoted-event.ts';
+import type { EventDraft } from '../context/context.ts';
+import { holdOffMs, LIMITS } from '../context/limits.ts';
+import { unreadySlots } from '../questions/slots/slots-ready.ts';
 import { isCutOffAfter } from './note-cut-off.ts';
-import { unreadySlots } from '../slots/slots-ready.ts';
 import { noteSetAside, spaceRefusal } from './note-healing.ts';
+import { promotedEvent } from './promoted-event.ts';
 
 export interface Noted {
   readonly memory: Memory;

@@ -6,7 +6,7 @@ import { LSN_ZERO } from '../../model/lsn.ts';
 import { type Memory, revised } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
-import { LIMITS } from '../limits.ts';
+import { LIMITS } from '../context/limits.ts';
 
 type HealingFacts = Pick<
   Memory,

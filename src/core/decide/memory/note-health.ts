@@ -1,12 +1,12 @@
+import { HA_ERRORS } from '../../../errors/ha.ts';
 import { type Memory, revised } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
-import type { EventDraft } from '../context.ts';
-import { LIMITS } from '../limits.ts';
-import { guardKills, unfencedCount } from '../lease/unfenced.ts';
-import { needsLockRoomNow } from '../server/blocked-election.ts';
-import { volumeText } from '../server/unfit.ts';
-import { HA_ERRORS } from '../../../errors/ha.ts';
+import type { EventDraft } from '../context/context.ts';
+import { LIMITS } from '../context/limits.ts';
+import { guardKills, unfencedCount } from '../questions/server/unfenced.ts';
+import { volumeText } from '../questions/server/unfit.ts';
+import { needsLockRoomNow } from '../rules/server/blocked-election.ts';
 
 const UNFENCED = HA_ERRORS.processesSurvivedKill();
 const STILL_DOWN = 'PostgreSQL is not available';

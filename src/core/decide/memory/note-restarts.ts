@@ -1,8 +1,8 @@
+import { pendingRestart } from '../../config-change/pending-restart.ts';
 import type { SqlStatus } from '../../model/local-postgres.ts';
 import { type Memory, revised } from '../../model/memory.ts';
 import type { Observation, Self } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
-import { pendingRestart } from '../../config-change/pending-restart.ts';
 
 /** A restart that was decided but has no job failed to begin. */
 function restartNow({ restart }: Memory, { job, ended }: Observation): Memory['restart'] {

@@ -1,18 +1,18 @@
 // Remembers how far the local WAL has reached, and finds the proof that a former primary went backwards.
-import { type Memory, revised } from '../../model/memory.ts';
-import type { Observation } from '../../model/observation.ts';
-import { known } from '../../model/seen.ts';
-import { jobHas } from '../../model/job-kinds.ts';
-import { hasWalCheckFailed, INITIAL_WAL_MEMORY, type WalLoss } from '../../model/memory/wal.ts';
-import type { WalPosition } from '../../model/lsn.ts';
-import type { ReadableWal } from '../../model/wal-report.ts';
-import type { ClusterView } from '../../model/cluster.ts';
-import { highest, lacksRecord } from '../../election/wal-evidence.ts';
 import { probedPosition } from '../../election/contenders.ts';
 import { ledLast } from '../../election/remembered.ts';
 import { containsName } from '../../election/union.ts';
+import { highest, lacksRecord } from '../../election/wal-evidence.ts';
+import type { ClusterView } from '../../model/cluster.ts';
+import { jobHas } from '../../model/job-kinds.ts';
 import type { ControlData, SqlStatus } from '../../model/local-postgres.ts';
+import type { WalPosition } from '../../model/lsn.ts';
+import { type Memory, revised } from '../../model/memory.ts';
+import { hasWalCheckFailed, INITIAL_WAL_MEMORY, type WalLoss } from '../../model/memory/wal.ts';
+import type { Observation } from '../../model/observation.ts';
 import { predatesRestore } from '../../model/restore.ts';
+import { known } from '../../model/seen.ts';
+import type { ReadableWal } from '../../model/wal-report.ts';
 
 /** A server can also come up after its start job was cancelled or timed out. */
 const STARTED = { crashRecovered: false } as const;

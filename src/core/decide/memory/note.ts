@@ -1,24 +1,24 @@
 import { changed } from '../../basics/changed.ts';
+import type { ClusterView } from '../../model/cluster.ts';
 import { jobHas } from '../../model/job-kinds.ts';
 import type { LocalPostgres } from '../../model/local-postgres.ts';
 import { type Memory, revised } from '../../model/memory.ts';
 import type { RoleSeen } from '../../model/memory/server.ts';
+import type { MemberSlotsSeen } from '../../model/memory/slots.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
-import type { ClusterView } from '../../model/cluster.ts';
 import { memberSlotsSeen } from '../../slots/member-slots-seen.ts';
-import type { MemberSlotsSeen } from '../../model/memory/slots.ts';
-import { failsafeSeen, votingStandbys } from '../failsafe/failsafe.ts';
-import { LIMITS } from '../limits.ts';
-import { noteRestarts } from './note-restarts.ts';
+import { LIMITS } from '../context/limits.ts';
+import { failsafeSeen, votingStandbys } from '../questions/lease/failsafe.ts';
+import { noteIsolation } from '../questions/lease/isolation.ts';
+import { isSlotStep } from '../tasks/slot-tasks.ts';
 import { noteCrash } from './note-crash.ts';
-import { noteSyncNames } from './note-sync-names.ts';
-import { noteHealth } from './note-health.ts';
-import { isSlotStep } from '../slots/slot-tasks.ts';
-import { follows, noteHealing } from './note-healing.ts';
 import { type Noted, noteEnded } from './note-ended.ts';
-import { noteIsolation } from '../lease/isolation.ts';
+import { follows, noteHealing } from './note-healing.ts';
+import { noteHealth } from './note-health.ts';
 import { noteLeader } from './note-leader.ts';
+import { noteRestarts } from './note-restarts.ts';
+import { noteSyncNames } from './note-sync-names.ts';
 import { noteWal } from './note-wal.ts';
 
 function roleNow(postgres: LocalPostgres, mem: Memory): RoleSeen {

@@ -1,7 +1,7 @@
 // The last checks before a member acquires the leader lock, and the conditions of that transaction.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../../src/core/decide/decide.ts';
-import { LIMITS } from '../../../../src/core/decide/limits.ts';
+import { LIMITS } from '../../../../src/core/decide/context/limits.ts';
 import type { ClusterView } from '../../../../src/core/model/cluster.ts';
 import type { Memory } from '../../../../src/core/model/memory.ts';
 import type { Observation } from '../../../../src/core/model/observation.ts';

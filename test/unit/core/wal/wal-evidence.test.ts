@@ -1,12 +1,12 @@
 // The positions that a member records and remembers. A missing one hides a loss, and a wrong one condemns intact data.
 import { describe, expect, test } from 'vitest';
-import { makeContext } from '../../../../src/core/decide/context.ts';
+import { makeContext } from '../../../../src/core/decide/context/context.ts';
 import { noteWal } from '../../../../src/core/decide/memory/note-wal.ts';
 import {
   confirmedNow,
   evidenceCarriedOver,
   evidenceOfWinner,
-} from '../../../../src/core/decide/wal/record-evidence.ts';
+} from '../../../../src/core/decide/questions/wal/record-evidence.ts';
 import type { ClusterView } from '../../../../src/core/model/cluster.ts';
 import type { FinishedJob, Job } from '../../../../src/core/model/job.ts';
 import type { Sender, StandbyStatus } from '../../../../src/core/model/local-postgres.ts';

@@ -1,7 +1,7 @@
 // Whom a member with doubtful WAL waits for, and fetches from. Streaming overwrites its own WAL, which ends at 1000.
 import { describe, expect, test } from 'vitest';
-import { makeContext } from '../../../../src/core/decide/context.ts';
-import { awaitedMembers, sourcesBeyond } from '../../../../src/core/decide/wal/wal-sources.ts';
+import { makeContext } from '../../../../src/core/decide/context/context.ts';
+import { awaitedMembers, sourcesBeyond } from '../../../../src/core/decide/questions/wal/wal-sources.ts';
 import type { ClusterView, MemberData } from '../../../../src/core/model/cluster.ts';
 import type { Observation } from '../../../../src/core/model/observation.ts';
 import { seen } from '../../../../src/core/model/seen.ts';

@@ -1,0 +1,74 @@
+import { containsName, unionOf } from '../../election/union.ts';
+import type { ClusterView, Vote, SyncState } from '../../model/cluster.ts';
+import type { TakeOver } from '../../model/plan.ts';
+import { failoverPriority } from '../../model/tags.ts';
+import type { Context } from '../context/context.ts';
+import { positionOf } from '../questions/election/vacant.ts';
+import { wantedLeaseMs } from '../questions/lease/lease-length.ts';
+import { evidenceCarriedOver, evidenceOfWinner } from '../questions/wal/record-evidence.ts';
+
+/** Keeps the same members and quorum, so that another member can take over if the winner fails at once. */
+function syncOfNewTerm(view: ClusterView, me: string): SyncState | undefined {
+  const union = unionOf(view);
+  if (union.length === 0) return undefined;
+  // A leader from outside /sync, chosen by a manual failover, may have diverged from those members. They do not count for its term.
+  if (!containsName(union, me)) return { leader: me, voters: [], quorum: 0 };
+  const voters = union.filter((name) => name.toLowerCase() !== me.toLowerCase()).toSorted();
+  return { leader: me, voters, quorum: view.sync.value.quorum };
+}
+
+/** A term in a standby cluster reserves no timeline, because it ends before any member is promoted (rule C25). */
+function willPromote({ config, mayWrite }: Context): boolean {
+  return config.standbyCluster === undefined || mayWrite;
+}
+
+/** A timeline number above every one that a member has used, reserved or published. */
+export function nextTimeline(ctx: Context, view: ClusterView): number {
+  const published = view.members.map((member) => member.data.timeline ?? 0);
+  const voted = view.votes.map((vote) => vote.position.timeline);
+  const history = (view.history.value ?? []).map((entry) => entry.timeline + 1);
+  const own = ctx.standby?.timeline ?? 0;
+  return Math.max(view.term.value?.timeline ?? 0, own, ...published, ...voted, ...history) + 1;
+}
+
+/** Re-creates this member's leader key while PostgreSQL keeps running, with the same timeline and the same /sync. */
+export function takeOverAgain(ctx: Context, view: ClusterView): TakeOver {
+  const timeline = Math.max(view.term.value?.timeline ?? 0, ctx.primary?.timeline ?? 0);
+  return {
+    ...takeOverOf(ctx, view),
+    sync: undefined,
+    timeline,
+    from: view.term.value?.from,
+    wal: evidenceCarriedOver(view),
+    goesOn: true,
+  };
+}
+
+/** The transaction compares the last leader's maintenance marker, whether or not it exists. */
+function lastLeaderMark(view: ClusterView, me: string): TakeOver['lastLeaderMark'] {
+  const last = view.term.value?.name;
+  if (last === undefined || last === me) return undefined;
+  return { name: last, revision: view.unguarded.find((mark) => mark.name === last)?.revision ?? 0 };
+}
+
+/** The takeover transaction for the current view, conditional on the `counted` votes. */
+export function takeOverOf(ctx: Context, view: ClusterView, counted: readonly Vote[] = []): TakeOver {
+  return {
+    termRevision: view.term.revision,
+    syncRevision: view.sync.revision,
+    configRevision: view.config.revision,
+    failoverRevision: view.failover.revision,
+    initializeRevision: view.initialize.revision,
+    lastRevision: view.last.revision,
+    votes: counted,
+    sync: syncOfNewTerm(view, ctx.me),
+    timeline: willPromote(ctx) ? nextTimeline(ctx, view) : (view.term.value?.timeline ?? 0),
+    leaderTtlMs: wantedLeaseMs(ctx),
+    from: ctx.standby === undefined ? undefined : positionOf(ctx.standby),
+    priority: failoverPriority(ctx.obs.self.tags),
+    wal: evidenceOfWinner(ctx, view),
+    lastLeaderMark: lastLeaderMark(view, ctx.me),
+    // The leader of a standby cluster accepts no writes, so it needs no guard.
+    unguarded: !willPromote(ctx),
+  };
+}

@@ -1,0 +1,280 @@
+import { type Problem, problemFields } from '../../../errors/problem.ts';
+import { slotNameOf } from '../../basics/slot-name.ts';
+import { isDemotedForSwitch } from '../../model/cluster-switch.ts';
+import type { ClusterView, LeaderKey, Member, Tags, UnguardedMark } from '../../model/cluster.ts';
+import type { ClusterEvent, EventKind } from '../../model/event.ts';
+import { hasLostFiles } from '../../model/fitness.ts';
+import type { FollowTarget, Job, ServerSettings } from '../../model/job.ts';
+import type { ControlData, PrimaryStatus, StandbyStatus } from '../../model/local-postgres.ts';
+import type { Memory } from '../../model/memory.ts';
+import { isMigrating } from '../../model/migration.ts';
+import type { LeaseState, Observation } from '../../model/observation.ts';
+import type { DecisionLevel, Step } from '../../model/plan.ts';
+import type { RuleId } from '../../model/rule.ts';
+import { known } from '../../model/seen.ts';
+import { type DynamicConfig, decodeDynamicConfig, type SynchronousMode } from '../../settings/dynamic-config.ts';
+import { effectiveConfig } from '../../settings/effective-config.ts';
+import { isStandbyCluster } from '../../settings/is-standby-cluster.ts';
+import { recoveryOf } from '../../settings/standby-recovery.ts';
+import { carriesSlots, followedRecord, withCarriedSlots } from '../../slots/carried-slots.ts';
+import { needsFeedback } from '../../slots/needs-feedback.ts';
+import { tagsInEffect } from '../../topology/detour.ts';
+import { upstreamOf } from '../../topology/upstream.ts';
+import type { Topology } from '../../topology/whom-to-follow.ts';
+import { withLeaderSeen } from '../memory/note-leader.ts';
+
+export type HeldLease = Extract<LeaseState, { kind: 'held' }>;
+
+/** An observation, with the derived facts that most rules need. */
+export interface Context {
+  readonly obs: Observation;
+  readonly mem: Memory;
+  readonly me: string;
+  readonly nowMs: number;
+  readonly config: DynamicConfig;
+  /** Undefined while etcd is unreachable. */
+  readonly view: ClusterView | undefined;
+  readonly leader: LeaderKey | undefined;
+  /** Maintenance mode. An agent that has not read the configuration yet uses the pause file in its state directory. */
+  readonly paused: boolean;
+  /** This member's maintenance marker in etcd: no guard fences its PostgreSQL. */
+  readonly mark: UnguardedMark | undefined;
+  /** The leader lease, until its deadline. */
+  readonly held: HeldLease | undefined;
+  readonly primary: PrimaryStatus | undefined;
+  readonly standby: StandbyStatus | undefined;
+  /** A running server may accept writes: it is a primary, or is not known to be a standby. */
+  readonly mayWrite: boolean;
+  /** The replication topology. This member's tags come from its own configuration, which may be newer than etcd. */
+  readonly topology: Topology;
+  /** The server must run with hot_standby_feedback, whatever its configuration says. */
+  readonly wantsFeedback: boolean;
+  /** The recovery settings from the `standby_cluster` section, if any. */
+  readonly recovery: Readonly<Record<string, string>> | undefined;
+}
+
+export type Evidence = Readonly<Record<string, string | number | boolean | null>>;
+
+export interface EventDraft {
+  readonly kind: EventKind;
+  readonly text: string;
+  readonly evidence?: Evidence;
+  /** The log level, if it differs from the usual one for this kind of event. */
+  readonly level?: ClusterEvent['level'];
+  /** The catalog entry that `text` describes. */
+  readonly problem?: Problem | undefined;
+}
+
+/** The result of a rule that matched. */
+export interface Ruling {
+  readonly why: string;
+  /** The log level of `why`; INFO if absent. DEBUG is for routine work, and for what an event already says. */
+  readonly level?: DecisionLevel | undefined;
+  /** The catalog entry that `why` describes. Its code and hint go to the log and to `kornakctl explain`. */
+  readonly problem?: Problem | undefined;
+  readonly steps?: readonly Step[];
+  readonly memory?: Partial<Memory>;
+  readonly events?: readonly EventDraft[];
+  /** Members whose status is to be requested. */
+  readonly probe?: readonly string[];
+  /** Decide again after this time at the latest, if no event comes first. */
+  readonly wakeInMs?: number;
+}
+
+/** The first rule whose `match` returns a ruling decides. Ids are stable and never reused. */
+export interface Rule {
+  readonly id: RuleId;
+  readonly title: string;
+  readonly match: (ctx: Context) => Ruling | undefined;
+}
+
+/** With an unreadable data directory, use the last known role, or else whether the guard is armed. */
+function mayWriteUnread({ guard, job }: Observation, { role }: Memory): boolean {
+  return role === 'primary' || job?.job.kind === 'promote' || (role === 'none' && guard.kind === 'armed');
+}
+
+function mayWrite(obs: Observation, mem: Memory): boolean {
+  const { postgres, job } = obs;
+  if (postgres.postmaster === undefined) return false;
+  if (job?.job.kind === 'bootstrap') return false;
+  const sql = known(postgres.sql);
+  if (sql !== undefined) return sql.kind === 'primary';
+  if (postgres.data.kind === 'unreadable' || postgres.lostFiles !== undefined) return mayWriteUnread(obs, mem);
+  if (postgres.data.kind !== 'cluster') return false;
+  // The server does not answer. standby.signal shows how it was started, but a promotion removes that file only at its end.
+  return !postgres.data.standbySignal || mem.role === 'primary' || job?.job.kind === 'promote';
+}
+
+function areUntagged(published: Tags | undefined, own: Tags): boolean {
+  return published === undefined && Object.keys(own).length === 0;
+}
+
+function topologyOf(obs: Observation, mem: Memory, view: ClusterView | undefined): Topology {
+  const { name } = obs.self;
+  const tags = tagsInEffect(obs.self.tags, mem.detour);
+  const members = (view?.members ?? []).map((member) =>
+    member.name === name && !areUntagged(member.data.tags, tags)
+      ? { ...member, data: { ...member.data, tags } }
+      : member,
+  );
+  return { members, leader: view?.leader?.name };
+}
+
+function isPaused({ cluster, postgres }: Observation, mem: Memory, config: DynamicConfig): boolean {
+  if (isMigrating(known(cluster))) return true;
+  const stored = known(cluster)?.config;
+  // An invalid /config does not show whether the cluster is paused.
+  const isKnown = stored !== undefined && (stored.value !== undefined || stored.revision === 0);
+  return isKnown || mem.lastConfig !== undefined ? config.paused : postgres.pauseNoted;
+}
+
+function ownMark({ cluster, self }: Observation): UnguardedMark | undefined {
+  return known(cluster)?.unguarded.find((mark) => mark.name === self.name);
+}
+
+/** A cluster that is demoted for a switchover does not use the other's archive yet. */
+function recoveryIn(
+  view: ClusterView | undefined,
+  config: DynamicConfig,
+  held: HeldLease | undefined,
+): Context['recovery'] {
+  return isDemotedForSwitch(view) ? {} : recoveryOf(config.standbyCluster, held !== undefined);
+}
+
+export function makeContext(obs: Observation, mem: Memory): Context {
+  const view = withLeaderSeen(known(obs.cluster), mem);
+  const shared = view?.config.value ?? mem.lastConfig ?? decodeDynamicConfig(obs.self.initialConfig).config;
+  const sql = known(obs.postgres.sql);
+  const topology = topologyOf(obs, mem, view);
+  const config = effectiveConfig(shared, obs.self.overrides);
+  const settings = withCarriedSlots(config, followedRecord(view));
+  const scene = { me: obs.self.name, topology, settings, isStandbyCluster: isStandbyCluster(config.raw) };
+  const held = obs.lease.kind === 'held' && obs.nowMs < obs.lease.deadlineMs ? obs.lease : undefined;
+  return {
+    obs,
+    mem,
+    me: obs.self.name,
+    nowMs: obs.nowMs,
+    config,
+    paused: isPaused(obs, mem, config),
+    mark: ownMark(obs),
+    view,
+    leader: view?.leader,
+    held,
+    primary: sql?.kind === 'primary' ? sql : undefined,
+    standby: sql?.kind === 'standby' ? sql : undefined,
+    mayWrite: mayWrite(obs, mem),
+    topology,
+    // While etcd is unreachable, it is not known which members stream from this one.
+    wantsFeedback: view === undefined ? mem.appliedFeedback : needsFeedback(scene),
+    recovery: recoveryIn(view, config, held),
+  };
+}
+
+export function memberOf(ctx: Context, name: string): Member | undefined {
+  return ctx.view?.members.find((member) => member.name === name);
+}
+
+export function tagsOf(ctx: Context, name: string): Tags | undefined {
+  return name === ctx.me ? ctx.obs.self.tags : memberOf(ctx, name)?.data.tags;
+}
+
+export function isTagged(ctx: Context, name: string, tag: string): boolean {
+  return tagsOf(ctx, name)?.[tag] === true;
+}
+
+/** The timeline reserved with the leader lock. Undefined until the view shows this member's term. */
+export function claimedTimeline(ctx: Context): number | undefined {
+  const record = ctx.view?.term;
+  return ctx.held !== undefined && record?.revision === ctx.held.term ? record.value?.timeline : undefined;
+}
+
+/** The server settings to apply. `syncNames` is the value of synchronous_standby_names. */
+export function settingsWith(ctx: Context, syncNames: string | undefined): ServerSettings {
+  const { parameters, pgHba, pgIdent } = ctx.config;
+  const feedback = ctx.wantsFeedback ? { hotStandbyFeedback: true } : {};
+  const { recovery } = ctx;
+  const managesSync = ctx.config.synchronousMode !== 'off';
+  return {
+    parameters,
+    pgHba,
+    pgIdent,
+    syncNames,
+    managesSync,
+    ...feedback,
+    ...(carriesSlots(ctx.config) && { managesStandbySlots: true }),
+    ...(recovery && { recovery }),
+    ...(ctx.held && leaderSettings(ctx)),
+  };
+}
+
+/** Where the guard is not armed, the agent restarts nothing, so PostgreSQL must recover from a crash by itself. */
+export function leaderSettings({ paused, config }: Context): Pick<ServerSettings, 'exitsAfterCrash'> {
+  return paused || config.standbyCluster !== undefined ? {} : { exitsAfterCrash: true };
+}
+
+/** The options that determine the form of synchronous_standby_names. */
+export function syncManner({ config }: Context): { readonly mode: SynchronousMode; readonly strict: boolean } {
+  return { mode: config.synchronousMode, strict: config.synchronousModeStrict };
+}
+
+/** What to remember when settings are applied to the server. */
+export function settingsGiven(ctx: Context): Pick<Memory, 'appliedConfig' | 'appliedLocal' | 'appliedFeedback'> {
+  return {
+    appliedConfig: ctx.view && (ctx.obs.self.settings ?? ctx.view.config).revision,
+    appliedLocal: ctx.obs.self.localRevision,
+    appliedFeedback: ctx.wantsFeedback,
+  };
+}
+
+/** /config or the local file has changed since settings were last applied. False while etcd is unreachable. */
+export function hasNewSettings(ctx: Context): boolean {
+  const { appliedConfig, appliedLocal, appliedFeedback } = settingsGiven(ctx);
+  const { mem } = ctx;
+  if (appliedConfig === undefined) return false;
+  const isSame = appliedLocal === mem.appliedLocal && appliedFeedback === mem.appliedFeedback;
+  return appliedConfig !== mem.appliedConfig || !isSame;
+}
+
+/** Where and how to stream from a member; undefined if its address is not known. */
+export function followTarget(ctx: Context, name: string): FollowTarget | undefined {
+  const upstream = upstreamOf(memberOf(ctx, name)?.data.connUrl);
+  if (upstream === undefined) return undefined;
+  return { member: name, upstream, slot: ctx.config.useSlots ? slotNameOf(ctx.me) : undefined };
+}
+
+/** The leader's member key shows a server that can be followed: a primary, or the leader of a standby cluster. */
+export function leaderServes(ctx: Context): boolean {
+  const data = ctx.leader === undefined ? undefined : memberOf(ctx, ctx.leader.name)?.data;
+  if (data?.state !== 'running') return false;
+  return data.role === 'primary' || (data.role === 'standby_leader' && ctx.config.standbyCluster !== undefined);
+}
+
+/** The leader's server can be followed, and has its files, so a member may be cloned or rewound from it. */
+export function isLeaderSource(ctx: Context): boolean {
+  return ctx.leader !== undefined && leaderServes(ctx) && !hasLostFiles(memberOf(ctx, ctx.leader.name)?.data);
+}
+
+/** The contents of pg_control, only while the server is down. */
+export function controlOf(ctx: Context): ControlData | undefined {
+  const { data, postmaster } = ctx.obs.postgres;
+  return postmaster === undefined && data.kind === 'cluster' ? data.control : undefined;
+}
+
+export function startJob(ctx: Context, job: Job, withinMs: number): Step {
+  return { kind: 'startJob', job, deadlineMs: ctx.nowMs + withinMs };
+}
+
+export function toEvent(ctx: Context, rule: RuleId, draft: EventDraft): ClusterEvent {
+  return {
+    kind: draft.kind,
+    member: ctx.me,
+    wallAt: ctx.obs.wallAt,
+    atMs: ctx.nowMs,
+    rule,
+    text: draft.text,
+    evidence: draft.evidence ?? {},
+    ...(draft.level && { level: draft.level }),
+    ...(draft.problem && problemFields(draft.problem)),
+  };
+}

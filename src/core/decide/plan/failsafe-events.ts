@@ -1,0 +1,13 @@
+import type { Context, EventDraft } from '../context/context.ts';
+
+/** Reports when the leader enters and leaves failsafe mode. The lease keeper makes that change between two decisions. */
+export function failsafeEvents({ me, held, mem, nowMs }: Context): readonly EventDraft[] {
+  const [before, now] = [mem.failsafeReportedMs, held?.failsafeSinceMs];
+  if (before === undefined && now !== undefined)
+    return [{ kind: 'failsafe.began', text: `${me} entered failsafe mode, because it cannot renew its lease in etcd` }];
+  if (before === undefined || now !== undefined) return [];
+  const outcome = held === undefined ? 'is no longer the leader' : 'is still the leader';
+  return [
+    { kind: 'failsafe.ended', text: `${me} left failsafe mode and ${outcome}`, evidence: { tookMs: nowMs - before } },
+  ];
+}

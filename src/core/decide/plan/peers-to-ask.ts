@@ -1,0 +1,58 @@
+import type { PeerAddress } from '../../model/plan.ts';
+import { type Context, memberOf, type Ruling } from '../context/context.ts';
+import { LIMITS } from '../context/limits.ts';
+import { allowsHandover, deferralMs, isHandedOver } from '../questions/election/handover.ts';
+import { successorsToAsk } from '../questions/leader/broken-link.ts';
+import { votersToAsk } from '../questions/lease/isolation.ts';
+import { missedVotersToAsk } from '../rules/leader/rejected.ts';
+import { standbysToAsk } from '../rules/server/crash.ts';
+
+/**
+ * The members whose status to request now. Requests begin as soon as replication from the leader breaks, so that the
+ * answers are available when the leader key disappears.
+ */
+export function peersToAsk(ctx: Context, ruling: Ruling): readonly PeerAddress[] {
+  const voters = votersToAsk(ctx);
+  if (voters.length > 0) return voters;
+  const successors = successorsToAsk(ctx);
+  if (successors.length > 0) return successors;
+  const named = ruling.probe ?? [...standbysToAsk(ctx), ...missedVotersToAsk(ctx)];
+  const others =
+    named.length === 0 && mayMatter(ctx) && !isSuccessorKnown(ctx)
+      ? (ctx.view?.members ?? []).map((member) => member.name)
+      : named;
+  return others.flatMap((name) => {
+    const apiUrl =
+      ctx.view === undefined
+        ? ctx.mem.voters.members.find((member) => member.name === name)?.apiUrl
+        : memberOf(ctx, name)?.data.apiUrl;
+    return name === ctx.me || apiUrl === undefined ? [] : [{ name, apiUrl }];
+  });
+}
+
+/** Only one standby can or should take over, so the answers would change nothing. They are requested if that does not happen soon. */
+function isSuccessorKnown(ctx: Context): boolean {
+  const { view, mem } = ctx;
+  if (mem.suspicion !== undefined || !allowsHandover(ctx)) return false;
+  // The successor has just acquired the lock, and a request would only delay its promotion.
+  if (isJustElected(ctx)) return true;
+  const isOne = view?.sync.value.voters.length === 1 || isSwitchingOver(ctx);
+  if (!isOne) return false;
+  return deferralMs(ctx, isHandedOver(ctx) ? mem.candidateSinceMs : mem.notStreamingSinceMs) > 0;
+}
+
+function isJustElected(ctx: Context): boolean {
+  const role = ctx.leader && memberOf(ctx, ctx.leader.name)?.data.role;
+  return (role === 'replica' || role === 'promoted') && deferralMs(ctx, ctx.mem.termSeen?.sinceMs) > 0;
+}
+
+function isSwitchingOver({ view }: Context): boolean {
+  const { leader, candidate, scheduledAt } = view?.failover.value ?? {};
+  return leader !== undefined && candidate !== undefined && scheduledAt === undefined;
+}
+
+function mayMatter({ standby, leader, held, mem, nowMs, me }: Context): boolean {
+  if (standby === undefined || held !== undefined || leader?.name === me) return false;
+  if (nowMs - mem.probedMs < LIMITS.probeEveryMs) return false;
+  return leader === undefined || mem.suspicion !== undefined || standby.receiver?.status !== 'streaming';
+}

@@ -1,0 +1,332 @@
+import { KEEPS_BACKUPS_CAPABILITY } from '../../../config-change/kept-backups.ts';
+import { encodeMember } from '../../../layout/member-key.ts';
+import { SWITCH_CAPABILITY } from '../../../model/cluster-switch.ts';
+import type { KornakCapabilities, MemberData, MemberState } from '../../../model/cluster.ts';
+import { STOPS_WORKERS_CAPABILITY } from '../../../model/collation-gate.ts';
+import { DAMAGE_CAPABILITY, FITNESS_CAPABILITY } from '../../../model/fitness.ts';
+import { REPORTS_SLOTS } from '../../../model/logical-slot.ts';
+import { maxLsn } from '../../../model/lsn.ts';
+import type { Memory } from '../../../model/memory.ts';
+import { replicationStateOf } from '../../../model/replication-state.ts';
+import { scheduledRestartFields } from '../../../model/restart.ts';
+import { isUpgradeRun, KEPT_TAG } from '../../../model/restore.ts';
+import { stateOfJob } from '../../../model/state-of-job.ts';
+import { SUCCESSOR_CHECK_CAPABILITY } from '../../../model/successor-check.ts';
+import type { WalReport } from '../../../model/wal-report.ts';
+import { ASYNC_CANDIDATE_CAPABILITY, PREPARATION_CAPABILITY } from '../../../operations/leader-change.ts';
+import { withLeaving } from '../../actions/leave-sync.ts';
+import type { Context } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { leadsStandby } from '../../context/standby-cluster.ts';
+import { boundByStartMs } from '../lease/failsafe.ts';
+import { machineHandoverReport } from '../server/machine-fault.ts';
+import { fitnessReport } from '../server/own-fitness.ts';
+import { checkReport } from '../server/successor-check.ts';
+import { guardKills, unfencedCount } from '../server/unfenced.ts';
+import { rejectedAgent, unfitOf, walFreeMiB, walRoomMiB } from '../server/unfit.ts';
+import { catalogXmins, failoverSlots } from '../slots/slots-ready.ts';
+import { uncheckedReportOf, walReportOf } from '../wal/wal-state.ts';
+import { crashEndOf, slotReportOf } from './slot-report.ts';
+
+/** The protocol version and features that this member announces to the others. */
+const CAPABILITIES = {
+  protocol: 1,
+  can: [
+    'pledge',
+    'guard',
+    'promise',
+    'revoke',
+    'restore',
+    'stop',
+    'upgrade',
+    'handover',
+    SWITCH_CAPABILITY,
+    FITNESS_CAPABILITY,
+    STOPS_WORKERS_CAPABILITY,
+    DAMAGE_CAPABILITY,
+    REPORTS_SLOTS,
+    ASYNC_CANDIDATE_CAPABILITY,
+    SUCCESSOR_CHECK_CAPABILITY,
+    PREPARATION_CAPABILITY,
+    KEEPS_BACKUPS_CAPABILITY,
+  ],
+} as const;
+
+function stateOf(ctx: Context): MemberState {
+  // Never `stopped`: other members would conclude that it cannot accept writes.
+  if (unfencedCount(ctx) > 0) return 'stop failed';
+  if (guardKills(ctx.obs) > 0 || ctx.obs.postgres.health.leftovers > 0) return 'stopping';
+  const { postgres } = ctx.obs;
+  const byJob = stateDuringJob(ctx);
+  if (byJob !== undefined) return byJob;
+  if (postgres.sql.kind === 'seen') return 'running';
+  if (postgres.postmaster !== undefined) return postgres.starting ? 'starting' : 'running';
+  return failureOf(ctx) ?? 'stopped';
+}
+
+/** The state of a server that is down because of a failure. */
+function failureOf({ mem, obs }: Context): MemberState | undefined {
+  if (mem.bootstrapFailed && obs.postgres.data.kind !== 'cluster')
+    return obs.self.hasCustomBootstrap === true ? 'custom bootstrap failed' : 'initdb failed';
+  if (mem.startTries > 0) return obs.ended?.job.kind === 'restart' ? 'restart failed' : 'start failed';
+  if (mem.role !== 'primary' || mem.servingTerm === undefined || mem.switchover !== undefined) return undefined;
+  // A synchronous standby that reads `crashed` prepares to take over.
+  return mem.crash?.isBackend === true ? 'starting' : 'crashed';
+}
+
+/** PostgreSQL keeps serving during a slow before_stop script, so a broken stream then does not mean that all WAL has arrived. */
+function mayKeepServing({ primary, obs }: Context): boolean {
+  return primary !== undefined && obs.self.hasBeforeStop === true;
+}
+
+function isAboutToStop({ primary, mem: { switchover } }: Context): boolean {
+  return primary !== undefined && switchover !== undefined && switchover.stoppedMs === undefined;
+}
+
+/** A reinitialization shows as `creating replica` from start to end, because the client that requested it waits on that state. */
+function stateDuringJob(ctx: Context): MemberState | undefined {
+  const { obs, mem } = ctx;
+  if (mem.reclone?.cause === 'reinitialize') return 'creating replica';
+  if ((isAboutToStop(ctx) || obs.job?.job.kind === 'stop') && mayKeepServing(ctx)) return undefined;
+  // Published with the decision, so that the candidate can prepare while the server stops.
+  if (isAboutToStop(ctx)) return 'stopping';
+  return stateOfJob(obs);
+}
+
+function roleOfStandby(ctx: Context): string {
+  if (ctx.obs.job?.job.kind === 'promote') return 'promoted';
+  return leadsStandby(ctx) ? 'standby_leader' : 'replica';
+}
+
+function roleOf(ctx: Context): string {
+  const { kind } = ctx.obs.postgres.data;
+  if (kind !== 'cluster' && (kind !== 'unreadable' || ctx.primary === undefined)) return 'uninitialized';
+  if (ctx.primary !== undefined) return ctx.held === undefined && !ctx.paused ? 'demoted' : 'primary';
+  if (ctx.standby !== undefined) return roleOfStandby(ctx);
+  if (ctx.mem.role === 'primary')
+    return ctx.held !== undefined && ctx.mem.switchover === undefined ? 'primary' : 'demoted';
+  return 'replica';
+}
+
+/** A stopped replica does not start until it knows the leader's timeline, which never changes within a term. */
+function timelineOfRejected(ctx: Context): Partial<MemberData> {
+  const last = ctx.view?.last.value;
+  const isKnown = last !== undefined && last.term === ctx.held?.term && rejectedAgent(ctx) !== undefined;
+  return isKnown ? { timeline: last.timeline } : {};
+}
+
+function positions(ctx: Context): Partial<MemberData> {
+  if (ctx.primary !== undefined) return { xlogLocation: ctx.primary.flushLsn, timeline: ctx.primary.timeline };
+  if (ctx.standby === undefined) return timelineOfRejected(ctx);
+  const { receivedLsn, replayedLsn, timeline } = ctx.standby;
+  const replicationState = replicationStateOf(ctx.standby);
+  const streaming = replicationState === undefined ? {} : { replicationState };
+  return {
+    xlogLocation: maxLsn(receivedLsn, replayedLsn),
+    receiveLsn: receivedLsn,
+    replayLsn: replayedLsn,
+    timeline,
+    ...streaming,
+  };
+}
+
+function freeSpaceOf(ctx: Context): Pick<KornakCapabilities, 'walFreeMiB' | 'walRoomMiB'> {
+  const [free, room] = [walFreeMiB(ctx), walRoomMiB(ctx)];
+  if (free === undefined || room === undefined) return {};
+  return { walFreeMiB: free, ...(!similarFreeSpace(free, room) && { walRoomMiB: room }) };
+}
+
+function kornakOf(ctx: Context): KornakCapabilities {
+  const unfit = unfitOf(ctx);
+  const unfenced = unfencedCount(ctx);
+  return {
+    protocol: CAPABILITIES.protocol,
+    can: CAPABILITIES.can,
+    ...(unfit === undefined ? {} : { unfit: unfit.kind }),
+    ...freeSpaceOf(ctx),
+    ...(unfenced === 0 ? {} : { unfenced }),
+    ...(boundByStartMs(ctx) === undefined ? {} : { bound: true }),
+    ...(ctx.standby?.replayStall && { replayStall: ctx.standby.replayStall }),
+    ...fitnessReport(ctx),
+    ...checkReport(ctx),
+    ...machineHandoverReport(ctx),
+    ...streamOfRejected(ctx),
+    ...resignationOf(ctx),
+    ...suspicionReportOf(ctx),
+    ...synchronousCommitOf(ctx),
+    ...healingOf(ctx),
+    ...featureHostOf(ctx),
+    ...walReportOf(ctx),
+    ...uncheckedReportOf(ctx),
+    ...catalogXmins(ctx),
+    ...failoverSlots(ctx),
+    ...slotReportOf(ctx),
+    ...crashEndOf(ctx),
+    ...(ctx.obs.self.settings && { settings: ctx.obs.self.settings }),
+  };
+}
+
+function streamOfRejected({ obs: { postgres } }: Context): Pick<KornakCapabilities, 'receivesWal'> {
+  const { receivesWal } = postgres.health.server;
+  return postgres.sql.kind === 'seen' || receivesWal === undefined ? {} : { receivesWal };
+}
+
+function featureHostOf({ obs }: Context): Pick<KornakCapabilities, 'featureHostFailure'> {
+  const { featureHostFailure } = obs.self;
+  return featureHostFailure === undefined ? {} : { featureHostFailure };
+}
+
+function suspicionReportOf({ mem: { suspicion } }: Context): Pick<KornakCapabilities, 'suspects'> {
+  return suspicion?.isSilent === true ? { suspects: suspicion.term } : {};
+}
+
+/** Published until the next term begins. */
+function resignationOf({ mem: { resignedTerm, termSeen } }: Context): Pick<KornakCapabilities, 'resigned'> {
+  return resignedTerm !== undefined && resignedTerm === termSeen?.revision ? { resigned: resignedTerm } : {};
+}
+
+/** A leader keeps publishing the last known value while its server does not answer. */
+function synchronousCommitOf({ primary, held, mem }: Context): Pick<KornakCapabilities, 'synchronousCommit'> {
+  const published = held === undefined ? undefined : mem.published?.data.kornak?.synchronousCommit;
+  const synchronousCommit = primary?.sync.synchronousCommit ?? published;
+  return synchronousCommit === undefined ? {} : { synchronousCommit };
+}
+
+function restartsOf({ mem }: Context): Partial<MemberData> {
+  const { pendingRestart, scheduledRestart } = mem;
+  return {
+    ...(pendingRestart === undefined ? {} : { pendingRestart: true as const, pendingRestartReason: pendingRestart }),
+    ...(scheduledRestart === undefined ? {} : { scheduledRestart: scheduledRestartFields(scheduledRestart) }),
+  };
+}
+
+/** A member that is kept on the old version needs no WAL, and `nostream` makes the others drop its slot. */
+function keptTags({
+  obs: {
+    postgres: { data },
+    self,
+  },
+  view,
+}: Context): Partial<MemberData> {
+  const isKept = data.kind === 'unreadable' && data.hold === 'kept' && !isUpgradeRun(view?.restore?.value?.run);
+  return isKept ? { tags: { ...self.tags, nostream: true, [KEPT_TAG]: true } } : {};
+}
+
+/** The current value for `members/NAME`. */
+export function memberDataNow(ctx: Context): MemberData {
+  const { self } = ctx.obs;
+  const role = roleOf(ctx);
+  // No member rewinds from a leader that is still a replica, so acquiring the lock needs no write of this key.
+  const isStillStandby = leadsStandby(ctx) || (ctx.standby !== undefined && role === 'replica');
+  const promoted = ctx.held !== undefined && ctx.mem.checkpointTerm !== ctx.held.term && !isStillStandby;
+  return {
+    connUrl: self.connUrl,
+    apiUrl: self.apiUrl,
+    state: stateOf(ctx),
+    role,
+    version: self.version,
+    ...(self.site === undefined ? {} : { site: self.site }),
+    ...(self.proxyUrl === undefined ? {} : { proxyUrl: self.proxyUrl }),
+    ...positions(ctx),
+    ...(promoted ? { checkpointAfterPromote: false as const } : {}),
+    ...withLeaving(ctx),
+    ...keptTags(ctx),
+    ...restartsOf(ctx),
+    ...(ctx.paused ? { pause: true as const } : {}),
+    kornak: kornakOf(ctx),
+  };
+}
+
+function healingOf({ mem }: Context): Pick<KornakCapabilities, 'healing'> {
+  if (mem.healing === undefined) return {};
+  const { rung, tries, why } = mem.healing;
+  return { healing: { rung, tries, why } };
+}
+
+const HEALTH = [
+  'unfit',
+  'concerns',
+  'refusedLogins',
+  'sortLibraries',
+  'successorCheck',
+  'passedCheck',
+  'receivesWal',
+  'unfenced',
+  'bound',
+  'resigned',
+  'handedOver',
+  'suspects',
+  'walUnchecked',
+  'synchronousCommit',
+  'healing',
+  'slots',
+] as const;
+
+function sameHealth({ kornak: a }: MemberData, { kornak: b }: MemberData): boolean {
+  return (
+    HEALTH.every((field) => sameJson(a?.[field], b?.[field])) &&
+    sameWal(a?.wal, b?.wal) &&
+    a?.crashEnd?.lsn === b?.crashEnd?.lsn
+  );
+}
+
+function sameWal(a: WalReport | undefined, b: WalReport | undefined): boolean {
+  return a?.state === b?.state && a?.end?.lsn === b?.end?.lsn;
+}
+
+function sameConfiguration(a: MemberData, b: MemberData): boolean {
+  const isSame = a.connUrl === b.connUrl && a.apiUrl === b.apiUrl && a.proxyUrl === b.proxyUrl && a.site === b.site;
+  return isSame && sameJson(a.kornak?.settings, b.kornak?.settings);
+}
+
+function sameJson(a: unknown, b: unknown): boolean {
+  return a === b || JSON.stringify(a) === JSON.stringify(b);
+}
+
+/** Equal except for WAL positions, which change constantly and are published once per `loop_wait`. */
+function sameExceptPositions(a: MemberData, b: MemberData): boolean {
+  return (
+    a.state === b.state &&
+    a.role === b.role &&
+    a.timeline === b.timeline &&
+    a.replicationState === b.replicationState &&
+    a.checkpointAfterPromote === b.checkpointAfterPromote &&
+    a.pause === b.pause &&
+    sameConfiguration(a, b) &&
+    sameHealth(a, b) &&
+    sameJson(a.tags, b.tags) &&
+    sameJson(a.pendingRestartReason, b.pendingRestartReason) &&
+    sameJson(a.scheduledRestart, b.scheduledRestart)
+  );
+}
+
+/** Free space drifts with everything else on the disk. Only a change that could affect a handover is worth a write. */
+function similarFreeSpace(a: number | undefined, b: number | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  if (a >= LIMITS.roomMiB !== b >= LIMITS.roomMiB) return false;
+  return Math.abs(a - b) <= Math.max(a / 4, LIMITS.roomMiB / 4);
+}
+
+/** Whether `now` differs from `last` by no more than a drift in free space. */
+function isUnchanged(last: MemberData, now: MemberData): boolean {
+  return (
+    similarFreeSpace(last.kornak?.walFreeMiB, now.kornak?.walFreeMiB) &&
+    similarFreeSpace(last.kornak?.walRoomMiB, now.kornak?.walRoomMiB) &&
+    textWithoutFreeSpace(last) === textWithoutFreeSpace(now)
+  );
+}
+
+function textWithoutFreeSpace(data: MemberData): string {
+  return encodeMember(
+    data.kornak === undefined ? data : { ...data, kornak: { ...data.kornak, walFreeMiB: 0, walRoomMiB: 0 } },
+  );
+}
+
+/** What to publish. Positions are refreshed once per `loop_wait`, and an idle member keeps what it last published. */
+export function publication(ctx: Context): NonNullable<Memory['published']> {
+  const data = memberDataNow(ctx);
+  const last = ctx.mem.published;
+  if (last === undefined || !sameExceptPositions(last.data, data)) return { data, atMs: ctx.nowMs };
+  if (ctx.nowMs - last.atMs < ctx.config.loopWaitMs) return last;
+  return { data: isUnchanged(last.data, data) ? last.data : data, atMs: ctx.nowMs };
+}

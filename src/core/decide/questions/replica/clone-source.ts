@@ -1,0 +1,35 @@
+import { isDamaged } from '../../../model/fitness.ts';
+import type { FollowTarget } from '../../../model/job.ts';
+import { type Context, followTarget, isTagged, memberOf } from '../../context/context.ts';
+
+/** A replica that streams on the leader's timeline. A copy of it contains nothing that the leader lacks. */
+export function isCloneSource(ctx: Context, name: string): boolean {
+  const data = memberOf(ctx, name)?.data;
+  const leaderTimeline = ctx.leader === undefined ? undefined : memberOf(ctx, ctx.leader.name)?.data.timeline;
+  if (data === undefined || name === ctx.me || name === ctx.leader?.name) return false;
+  const follows = data.state === 'running' && data.role === 'replica' && data.replicationState === 'streaming';
+  return follows && (leaderTimeline === undefined || data.timeline === leaderTimeline);
+}
+
+/** The undamaged replicas tagged `clonefrom`. A damaged page fails pg_basebackup, so a damaged leader also gives way to untagged ones. */
+function preferredSources(ctx: Context, leader: string): readonly string[] {
+  const intact = (ctx.view?.members ?? []).filter(({ name, data }) => isCloneSource(ctx, name) && !isDamaged(data));
+  const tagged = intact.filter(({ name }) => isTagged(ctx, name, 'clonefrom'));
+  if (tagged.length > 0 || !isDamaged(memberOf(ctx, leader)?.data)) return tagged.map(({ name }) => name);
+  // The leader may no longer have the WAL that a copy of a delayed replica needs.
+  return intact
+    .filter(({ data }) => (data.kornak?.unfit ?? data.kornak?.replayStall) === undefined)
+    .map(({ name }) => name);
+}
+
+/**
+ * Picks a preferred source at random, or else the leader. The leader is also used on request, and for every
+ * second attempt after a failure. This member's slot is on the leader, so a copy from another member uses no slot.
+ */
+export function cloneSource(ctx: Context, leader: string): FollowTarget | undefined {
+  const offered = preferredSources(ctx, leader);
+  const wantsLeader = ctx.mem.reclone?.fromLeader === true || ctx.mem.cloneTries % 2 === 1;
+  const chosen = wantsLeader ? undefined : offered[Math.floor(ctx.obs.random * offered.length)];
+  const from = chosen === undefined ? undefined : followTarget(ctx, chosen);
+  return from === undefined ? followTarget(ctx, leader) : { ...from, slot: undefined };
+}

@@ -1,0 +1,57 @@
+// Both sides of a successor check. The leader asks in its member key, and each standby answers in its own once it has replayed
+// the WAL that may carry the fault.
+import { changed } from '../../../basics/changed.ts';
+import { leaderMember } from '../../../layout/decode-cluster.ts';
+import type { KornakCapabilities } from '../../../model/cluster.ts';
+import { type Lsn, LSN_ZERO, maxLsn } from '../../../model/lsn.ts';
+import type { Memory } from '../../../model/memory.ts';
+import type { Plan } from '../../../model/plan.ts';
+import type { Context } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { machineFault } from './machine-fault.ts';
+import { missingVolume } from './own-fitness.ts';
+import { essentialVolumes, rejectedAgent, unfitOf } from './unfit.ts';
+
+/** The leader's check. It keeps its id for as long as the fault lasts. */
+export function noteAskedCheck(ctx: Context): Memory['askedCheck'] {
+  const { held, paused, view, mem } = ctx;
+  const kind =
+    held === undefined || paused ? undefined : (rejectedAgent(ctx) ?? unfitOf(ctx) ?? machineFault(ctx))?.check;
+  if (kind === undefined) return undefined;
+  return mem.askedCheck?.kind === kind ? mem.askedCheck : view && { id: view.revision, kind };
+}
+
+/** Another member's check, with the end of the WAL when this standby first saw it. */
+export function noteOpenCheck({ view, standby, mem, me }: Context): Memory['openCheck'] {
+  const leader = view && leaderMember(view);
+  const check = leader?.name === me ? undefined : leader?.data.kornak?.successorCheck;
+  if (check === undefined || standby === undefined) return undefined;
+  if (mem.openCheck?.id === check.id) return changed(mem.openCheck, check);
+  return { ...check, lsn: maxLsn(standby.receivedLsn, leader?.data.xlogLocation ?? LSN_ZERO) };
+}
+
+/** A standby that is cut off may never get the rest of the WAL, because the leader's fault can also reject its login. */
+function dueLsn({ standby }: Context, lsn: Lsn): Lsn {
+  const isCutOff = standby !== undefined && standby.receiver?.status !== 'streaming';
+  return isCutOff && standby.receivedLsn < lsn ? standby.receivedLsn : lsn;
+}
+
+function passes(ctx: Context, { kind, lsn }: NonNullable<Memory['openCheck']>): boolean {
+  const { freeAtLsn, silentSinceMs } = ctx.obs.postgres.health.server;
+  if (essentialVolumes(ctx).some(({ state }) => state !== 'ok') || missingVolume(ctx) !== undefined) return false;
+  if (kind === 'sessions' && silentSinceMs !== undefined) return false;
+  const checkedLsn = kind === 'sessions' ? freeAtLsn : ctx.standby?.replayedLsn;
+  return checkedLsn !== undefined && dueLsn(ctx, lsn) - checkedLsn <= LIMITS.partialRecordBytes;
+}
+
+/** The fields for this member's key. A standby withdraws its answer as soon as it no longer passes. */
+export function checkReport(ctx: Context): Pick<KornakCapabilities, 'successorCheck' | 'passedCheck'> {
+  const { askedCheck, openCheck } = ctx.mem;
+  if (askedCheck !== undefined) return { successorCheck: askedCheck };
+  return openCheck !== undefined && passes(ctx, openCheck) ? { passedCheck: openCheck.id } : {};
+}
+
+/** The standby counts its locks only on request, because that briefly blocks every other use of the lock table. */
+export function checkWork({ mem }: Context): Pick<Plan, 'countsLocks'> {
+  return mem.openCheck?.kind === 'sessions' ? { countsLocks: true } : {};
+}

@@ -1,0 +1,30 @@
+import type { FailoverRequest } from '../../../model/cluster.ts';
+import { REPLAY_WAIT_MS } from '../../../model/readiness.ts';
+import { epochMsOf } from '../../../model/timestamp.ts';
+import type { Context } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+
+/** In milliseconds since the epoch. Undefined if the request is immediate or its time is invalid. */
+export function scheduledMs({ scheduledAt }: FailoverRequest): number | undefined {
+  return scheduledAt === undefined ? undefined : epochMsOf(scheduledAt);
+}
+
+/** Whether a request is due. */
+export function dueOf(ctx: Context, request: FailoverRequest): 'now' | 'later' | 'stale' {
+  if (request.scheduledAt === undefined) return 'now';
+  // The request is kept, and checked again when maintenance mode ends.
+  if (ctx.paused) return 'later';
+  const atMs = scheduledMs(request);
+  if (atMs === undefined) return 'stale';
+  if (atMs > ctx.obs.wallMs) return 'later';
+  if (hasBegun(ctx)) return 'now';
+  return ctx.obs.wallMs - atMs > LIMITS.staleScheduleLoops * ctx.config.loopWaitMs ? 'stale' : 'now';
+}
+
+/** A switchover that began in time does not become stale during the wait for replay, or the checkpoint before the stop. */
+function hasBegun({ held, view, nowMs, mem: { checkpointedFor, replayTarget } }: Context): boolean {
+  if (held === undefined || view === undefined) return false;
+  const { revision } = view.failover;
+  if (checkpointedFor?.revision === revision) return true;
+  return replayTarget?.revision === revision && nowMs - replayTarget.sinceMs < 2 * REPLAY_WAIT_MS;
+}

@@ -1,0 +1,132 @@
+import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
+import { isRecord } from '../../../basics/json-record.ts';
+import type { ClusterView } from '../../../model/cluster.ts';
+import { type Context, type Rule, type Ruling, startJob } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { asError, withHint } from '../../context/ruling.ts';
+
+const SYSTEM_ID = /^\d{10,}$/;
+
+export function isSystemId(value: string | undefined): value is string {
+  return value !== undefined && SYSTEM_ID.test(value);
+}
+
+/** This cluster name has never had a leader, and has no other members. */
+function isUnusedName({ view, me, leader, held }: Context): boolean {
+  if (view === undefined || leader !== undefined || held !== undefined) return false;
+  const hasPast = [view.term, view.history, view.sync].some(({ revision }) => revision !== 0);
+  return !hasPast && view.status.optime === undefined && view.members.every(({ name }) => name === me);
+}
+
+/** Data that cannot be started must not keep the cluster name claimed: the operator may replace them with a new cluster. */
+function withdrawal(ctx: Context): NonNullable<Ruling['steps']> {
+  const claim = ctx.view?.initialize;
+  if (claim?.value === undefined || claim.value !== localSystemId(ctx) || !isUnusedName(ctx)) return [];
+  return [{ kind: 'cancelInitialize', revision: claim.revision }];
+}
+
+/**
+ * PostgreSQL rejects the configured password, so the agent cannot manage it. An agent that has logged in before keeps
+ * running, because the password is probably being changed.
+ */
+function refusedLogin(ctx: Context): Ruling | undefined {
+  const why = ctx.mem.loginRefused;
+  if (why === undefined || ctx.held !== undefined) return undefined;
+  const startedByUs = ctx.mem.startTries > 0 && ctx.obs.postgres.postmaster !== undefined;
+  if (!startedByUs) return { why, level: 'ERROR', steps: [...withdrawal(ctx), { kind: 'exit', code: 1, why }] };
+  const stop = { kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'the agent cannot log in' } as const;
+  return { why, level: 'ERROR', steps: [startJob(ctx, stop, LIMITS.stopMs)], wakeInMs: LIMITS.paceMs };
+}
+
+export const LOGIN_RULES: readonly Rule[] = [
+  { id: 'G05', title: "exit when PostgreSQL refuses the agent's login", match: refusedLogin },
+];
+
+export function localSystemId(ctx: Context): string | undefined {
+  const { data } = ctx.obs.postgres;
+  return data.kind === 'cluster' ? data.control.systemId : undefined;
+}
+
+function refuseForeignData(ctx: Context): Ruling | undefined {
+  const mine = localSystemId(ctx);
+  const theirs = ctx.view?.initialize.value;
+  if (mine === undefined || !isSystemId(theirs) || mine === theirs) return undefined;
+  const problem = REPLICATION_ERRORS.systemIdMismatch({ local: mine, scope: ctx.obs.self.scope, expected: theirs });
+  return { ...asError(problem), steps: [{ kind: 'exit', code: 1, why: withHint(problem) }] };
+}
+
+/** The new cluster was started as a standby before its first term began. From then on it is treated like any other. */
+function hasOutgrownBootstrap(ctx: Context): boolean {
+  const { data, postmaster } = ctx.obs.postgres;
+  if (ctx.view?.bootstrapper !== ctx.me || data.kind !== 'cluster') return false;
+  return postmaster !== undefined || data.control.state !== 'shut down';
+}
+
+/** A fresh copy of the remote cluster. The future standby leader acquires the leader lock first. */
+function isNewCopy({ config, obs }: Context): boolean {
+  return config.standbyCluster !== undefined && obs.postgres.postmaster === undefined;
+}
+
+/** Writes a missing system identifier to etcd. The leader does this, or any member with data if there is no leader. */
+function reportIdentity(ctx: Context): Ruling | undefined {
+  const mine = localSystemId(ctx);
+  if (ctx.view === undefined || mine === undefined || isSystemId(ctx.view.initialize.value)) return undefined;
+  const isBootstrapping = ctx.view.initialize.value === '';
+  const isFree = !isBootstrapping || (hasOutgrownBootstrap(ctx) && !isNewCopy(ctx));
+  const mayReport = ctx.held !== undefined || (ctx.leader === undefined && isFree);
+  if (!mayReport) return undefined;
+  return {
+    why: 'writing the system identifier to /initialize',
+    steps: [{ kind: 'setInitialize', systemId: mine, revision: ctx.view.initialize.revision }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+function claimName(ctx: Context): Ruling | undefined {
+  const { lastError, postmaster, sql } = ctx.obs.postgres;
+  if (lastError === undefined || sql.kind === 'seen' || !isUnusedName(ctx)) return reportIdentity(ctx);
+  // A start that only ran out of time may still succeed.
+  const steps = postmaster === undefined ? withdrawal(ctx) : [];
+  if (steps.length === 0) return undefined;
+  return {
+    why: 'PostgreSQL failed to start; releasing the cluster name in etcd',
+    level: 'ERROR',
+    steps,
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** A cluster that Kornak initializes has failsafe mode on and replaces slow standbys, unless the configuration file says otherwise. */
+function initialConfig(ctx: Context, view: ClusterView): Readonly<Record<string, unknown>> {
+  const { initialConfig: given } = ctx.obs.self;
+  const isNew = view.initialize.value === '' && view.bootstrapper === ctx.me;
+  if (!isNew) return given;
+  const { failsafe_mode = true } = given;
+  const kornak = given['kornak'] ?? {};
+  return { ...given, failsafe_mode, kornak: isRecord(kornak) ? { replace_slow_standby: true, ...kornak } : kornak };
+}
+
+/**
+ * Re-creates a missing /config. One with invalid settings is left for the operator, and the last valid one stays in
+ * effect.
+ */
+export function reportConfig(ctx: Context): Ruling | undefined {
+  const { view, mem } = ctx;
+  if (view === undefined || view.config.raw !== undefined) return undefined;
+  if (ctx.obs.postgres.data.kind !== 'cluster') return undefined;
+  if (ctx.held === undefined && ctx.leader !== undefined) return undefined;
+  // The damaged key may have held a pause, so only a member that knows its last value rewrites it.
+  if (view.config.revision !== 0 && mem.lastConfig === undefined) return undefined;
+  const value = mem.lastConfig?.raw ?? initialConfig(ctx, view);
+  return {
+    why: 'writing /config from the current configuration, because it is missing or not a JSON object',
+    steps: [{ kind: 'writeConfig', value, revision: view.config.revision }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+export const IDENTITY_RULES: readonly Rule[] = [
+  { id: 'G10', title: 'refuse data that belongs to another cluster', match: refuseForeignData },
+  { id: 'G20', title: 'write the system identifier to etcd', match: claimName },
+  { id: 'G30', title: 'write the configuration to etcd', match: reportConfig },
+];

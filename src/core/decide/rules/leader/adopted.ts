@@ -1,0 +1,27 @@
+import { jobHas } from '../../../model/job-kinds.ts';
+import type { Context, Rule, Ruling } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+
+/**
+ * An agent that adopts a term does not know what the previous agent last set, or which of its writes are still in
+ * flight. Until a write of its own is confirmed, /sync could come to list a standby that a newly started server would
+ * not wait for.
+ */
+function settleSync(ctx: Context): Ruling | undefined {
+  const { held, mem, obs, view } = ctx;
+  if (held === undefined || view === undefined || mem.syncNamesSet !== undefined || !obs.unsettled.has('sync'))
+    return undefined;
+  if (ctx.leader?.term !== held.term || (obs.job !== undefined && !jobHas(obs.job.job, 'background'))) return undefined;
+  const { value, revision } = view.sync;
+  if (value.leader !== ctx.me) return undefined;
+  return {
+    why: 'rewriting /sync unchanged, so that a pending write by the previous agent cannot take effect',
+    steps: [{ kind: 'writeSync', term: held.term, value, revision }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** These rules run before anything is started or restarted under an adopted lease. */
+export const ADOPTED_RULES: readonly Rule[] = [
+  { id: 'P05', title: 'invalidate pending writes of /sync by the previous agent', match: settleSync },
+];

@@ -1,0 +1,63 @@
+// An elected standby with another collation library is promoted only when nothing can write to its outdated indexes.
+import { lacksRecord } from '../../../election/wal-evidence.ts';
+import type { StandbyStatus } from '../../../model/local-postgres.ts';
+import { stopPatience } from '../../actions/planned-stop.ts';
+import { releaseStep } from '../../actions/release.ts';
+import { type Context, type Rule, type Ruling, settingsGiven, settingsWith, startJob } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+
+/** Counts as an attempt to promote, so that L30 limits the repetitions. */
+function restartWithoutWorkers(ctx: Context, term: number, { receivedLsn }: StandbyStatus): Ruling {
+  const patience = stopPatience(ctx);
+  const startWithinMs = Math.max(ctx.config.primaryStartTimeoutMs, LIMITS.takeUpMs);
+  const job = { kind: 'restart', role: 'standby', follow: undefined, settings: settingsWith(ctx, undefined) } as const;
+  const text = 'restarting PostgreSQL without subscriptions and scheduled jobs before the promotion';
+  return {
+    why: text,
+    level: 'DEBUG',
+    steps: [startJob(ctx, { ...job, patience, startWithinMs }, patience.idleMs + patience.totalMs + startWithinMs)],
+    memory: {
+      ...settingsGiven(ctx),
+      restart: { requestId: undefined, outcome: undefined },
+      startedFollowing: undefined,
+      promoteTries: ctx.mem.promoteTries + 1,
+      gateRestart: undefined,
+      electedWith: { term, lsn: receivedLsn },
+    },
+    events: [{ kind: 'restart.started', text }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** The restarted server reads its WAL from disk again. If it finds less, the election that it won no longer holds. */
+function electedWal(
+  { mem: { electedWith } }: Context,
+  term: number,
+  standby: StandbyStatus,
+): 'replaying' | 'lost' | undefined {
+  if (electedWith?.term !== term || standby.receivedLsn >= electedWith.lsn) return undefined;
+  const { timeline, receivedLsn: lsn } = standby;
+  if (standby.replayedAll)
+    return lacksRecord({ timeline, lsn }, { timeline, lsn: electedWith.lsn }) ? 'lost' : undefined;
+  // Only the promotion ends a delayed or blocked replay.
+  return standby.replayStall === undefined ? 'replaying' : undefined;
+}
+
+function prepareGate(ctx: Context): Ruling | undefined {
+  const { held, standby, config, obs } = ctx;
+  if (held === undefined || standby === undefined || config.standbyCluster !== undefined) return undefined;
+  const wakeInMs = LIMITS.paceMs;
+  const wal = electedWal(ctx, held.term, standby);
+  if (wal === 'replaying') return { why: 'replaying WAL before the promotion', wakeInMs };
+  if (wal === 'lost') {
+    const why = 'the WAL ends earlier than before the restart; releasing the leader lock for a new election';
+    return { why, level: 'WARNING', steps: [releaseStep(ctx, held.term, undefined)], wakeInMs };
+  }
+  const step = obs.postgres.fitness?.gate;
+  if (step === 'stopWorkers') return restartWithoutWorkers(ctx, held.term, standby);
+  return step && { why: 'checking the collations before the promotion', wakeInMs };
+}
+
+export const COLLATION_GATE_RULES: readonly Rule[] = [
+  { id: 'L37', title: 'check the collations, and stop background writers, before promotion', match: prepareGate },
+];

@@ -1,0 +1,166 @@
+import { HA_ERRORS } from '../../../../errors/ha.ts';
+import { RUNTIME_ERRORS } from '../../../../errors/runtime.ts';
+import type { GuardView } from '../../../model/observation.ts';
+import type { Step } from '../../../model/plan.ts';
+import type { Context, Rule, Ruling } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { UNKNOWN_MAP } from '../../questions/lease/failsafe.ts';
+import { ISOLATION_RULE } from '../../questions/lease/isolation.ts';
+import { adoptedLeaseMs } from '../../questions/lease/lease-length.ts';
+import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
+import { LEAD_AGAIN } from '../election/stay-out.ts';
+
+type ArmedGuard = Extract<GuardView, { kind: 'armed' }>;
+
+/** The local guard is armed for the term that etcd shows under this member's name, so its lease can be resumed. */
+function adoptable(ctx: Context): ArmedGuard | undefined {
+  const { guard } = ctx.obs;
+  if (guard.kind !== 'armed' || ctx.obs.lease.kind !== 'none') return undefined;
+  if (ctx.leader === undefined || ctx.leader.name !== ctx.me) return undefined;
+  const same = guard.term === ctx.leader.term && guard.leaseId === ctx.leader.leaseId;
+  return same && ctx.nowMs < guard.deadlineMs ? guard : undefined;
+}
+
+function adopt(ctx: Context): Ruling | undefined {
+  const guard = adoptable(ctx);
+  if (guard === undefined || !ctx.mayWrite) return undefined;
+  const { term, leaseId, deadlineMs } = guard;
+  return {
+    why: 'the local guard matches the leader lock in etcd; resuming the lease',
+    level: 'DEBUG',
+    steps: [{ kind: 'adoptKey', term, leaseId, deadlineMs, ttlMs: adoptedLeaseMs(ctx), unguarded: false }],
+    memory: { failsafe: UNKNOWN_MAP },
+    events: [
+      {
+        kind: 'leader.acquired',
+        text: `${ctx.me} continues as leader after an agent restart`,
+        evidence: { reign: term },
+      },
+    ],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** The guard's deadline applies until etcd shows which member holds the leader lock. */
+function waitForEtcd(ctx: Context): Ruling | undefined {
+  const { guard, lease } = ctx.obs;
+  if (!ctx.mayWrite || ctx.held !== undefined || ctx.view !== undefined || lease.kind !== 'none') return undefined;
+  if (guard.kind !== 'armed' || ctx.nowMs >= guard.deadlineMs) return undefined;
+  return {
+    why: 'PostgreSQL is running under the guard of the previous agent; waiting for etcd',
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** How etcd shows that the lease has no leader lock any more. A lease can outlive its lock, as after a revocation. */
+function lockLoss({ held, view, leader }: Context): string | undefined {
+  if (held === undefined || view === undefined || view.revision < held.term) return undefined;
+  if (leader?.term === held.term) return undefined;
+  return leader === undefined ? 'the leader lock is gone' : `${leader.name} holds the leader lock`;
+}
+
+const END_LEASE: Step = { kind: 'abandonLease', problem: RUNTIME_ERRORS.leaderKeyChanged() };
+
+function reasonToFence(ctx: Context): string | undefined {
+  if (!ctx.mayWrite) return undefined;
+  if (ctx.held === undefined) {
+    const { lease } = ctx.obs;
+    return lease.kind === 'lost'
+      ? `the leader lease was lost: ${lease.why}`
+      : 'the server may accept writes, but this member does not hold the leader lock';
+  }
+  return lockLoss(ctx);
+}
+
+function fence(ctx: Context): Ruling | undefined {
+  const why = reasonToFence(ctx);
+  if (why === undefined) return undefined;
+  const problem = HA_ERRORS.primaryFenced({ reason: why });
+  return {
+    why: problem.message,
+    level: 'DEBUG',
+    problem,
+    steps: [...(ctx.held === undefined ? [] : [END_LEASE]), { kind: 'fence', why }],
+    memory: { switchover: undefined, fencingSinceMs: ctx.mem.fencingSinceMs ?? ctx.nowMs },
+    // A server that survives is killed repeatedly, but reported only once.
+    events:
+      ctx.mem.fencingSinceMs !== undefined
+        ? []
+        : [
+            {
+              kind: 'postgres.fenced',
+              text: problem.message,
+              level: 'ERROR',
+              problem,
+              evidence: { reign: ctx.obs.lease.kind === 'none' ? null : ctx.obs.lease.term },
+            },
+          ],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/**
+ * Other rules start or promote PostgreSQL because the lease is valid, so it must end with its lock. A renewal would find the loss too,
+ * but renewals may have stopped. After a release with an unknown outcome the lock is expected to be gone, and the release is retried.
+ */
+function endLeaseWithoutLock(ctx: Context): Ruling | undefined {
+  const loss = lockLoss(ctx);
+  if (loss === undefined || ctx.obs.unsettled.has('release')) return undefined;
+  return { why: `${loss}; ending the leader lease`, level: 'DEBUG', steps: [END_LEASE], wakeInMs: LIMITS.paceMs };
+}
+
+/** Whether etcd has been silent for longer than one renewal interval. False just after a pause of this machine. */
+function isStillCutOff({ nowMs, mem }: Context): boolean {
+  return nowMs - (mem.silentSinceMs ?? nowMs) > LIMITS.renewMs;
+}
+
+/** Once nothing can write, the lost lease is discarded. */
+function forgetLost(ctx: Context): Ruling | undefined {
+  // Backends that outlive their postmaster can still write, so they must be killed first.
+  const { lease } = ctx.obs;
+  if (lease.kind !== 'lost' || ctx.mayWrite || !surelyWritesNothing(ctx)) return undefined;
+  const { term } = lease;
+  const problem = HA_ERRORS.leaderLeaseLost({ member: ctx.me, reason: lease.why });
+  const event = {
+    kind: 'leader.lost',
+    text: problem.message,
+    level: 'ERROR',
+    problem,
+    evidence: { reign: term, ...(isStillCutOff(ctx) && { cutOff: true }) },
+  } as const;
+  return {
+    why: 'PostgreSQL accepts no writes; disarming the guard of the lost lease',
+    level: 'DEBUG',
+    steps: [{ kind: 'disarmGuard' }],
+    memory: { lossReported: term },
+    // This rule repeats while the guard does not answer.
+    events: ctx.mem.lossReported === term ? [] : [event],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/**
+ * A guard may be left armed by an unanswered request or by the previous agent, and would kill a standby needlessly. But
+ * that agent may already have requested a promotion, which only killing the standby can cancel.
+ */
+function disarmUnneededGuard(ctx: Context): Ruling | undefined {
+  if (ctx.obs.guard.kind !== 'armed' || ctx.obs.lease.kind !== 'none' || ctx.mayWrite) return undefined;
+  const disarm = { kind: 'disarmGuard' } as const;
+  const why = 'the guard is armed although PostgreSQL accepts no writes';
+  const { postmaster, health } = ctx.obs.postgres;
+  if (postmaster === undefined && health.leftovers === 0)
+    return { why: `${why}; disarming it`, steps: [disarm], wakeInMs: LIMITS.paceMs };
+  const reason = `${why}; killing PostgreSQL because the previous agent may have requested a promotion`;
+  return { why: reason, level: 'WARNING', steps: [{ kind: 'fence', why: reason }, disarm], wakeInMs: LIMITS.paceMs };
+}
+
+export const FENCE_RULES: readonly Rule[] = [
+  { id: 'F10', title: 'resume the lease that the local guard is armed for', match: adopt },
+  { id: 'F20', title: 'wait for etcd under the guard of the previous agent', match: waitForEtcd },
+  LEAD_AGAIN,
+  ISOLATION_RULE,
+  { id: 'F30', title: 'kill a server that may accept writes without the lease', match: fence },
+  { id: 'F35', title: 'end a lease whose leader lock is lost', match: endLeaseWithoutLock },
+  { id: 'F40', title: 'discard a lost lease once nothing can write', match: forgetLost },
+  { id: 'F50', title: 'disarm a guard that is no longer needed', match: disarmUnneededGuard },
+];

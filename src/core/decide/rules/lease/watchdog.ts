@@ -1,0 +1,112 @@
+// The watchdog device: armed before this member can accept writes, kept alive by the lease keeper, disarmed once nothing writes.
+import { HA_ERRORS } from '../../../../errors/ha.ts';
+import { leaderLeaseMs } from '../../../settings/leader-lease.ts';
+import { type WatchdogTimeout, watchdogTimeout } from '../../../settings/watchdog-timeout.ts';
+import { releaseStep } from '../../actions/release.ts';
+import { type Context, type Rule, type Ruling, startJob } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { mayBecomePrimary } from '../../lease/needs-lease.ts';
+import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
+
+function isWanted(ctx: Context): boolean {
+  return (ctx.obs.self.watchdog?.mode ?? 'off') !== 'off' && !ctx.paused && !isIdle(ctx);
+}
+
+/** In a standby cluster only a former primary needs the watchdog, until it has stopped. */
+function isIdle(ctx: Context): boolean {
+  return ctx.config.standbyCluster !== undefined && surelyWritesNothing(ctx);
+}
+
+/** Before the key is moved to a shorter lease, the timeout is shortened to fit it. */
+function timeoutNow(ctx: Context): WatchdogTimeout {
+  const { obs, config, held } = ctx;
+  const wantedMs = leaderLeaseMs(config, { usesWatchdog: true });
+  return watchdogTimeout({
+    ttlMs: config.ttlMs,
+    leaseMs: Math.min(
+      held?.ttlMs ?? wantedMs,
+      Math.max(Math.ceil(wantedMs / 1000) * 1000, obs.etcdMinimumLeaseMs ?? 0),
+    ),
+    isLeaseExplicit: config.leaderTtlMs !== undefined,
+    safetyMarginS: obs.self.watchdog?.safetyMarginS ?? 0,
+  });
+}
+
+/** Why a required watchdog cannot be used. Undefined if it works or is not required. */
+export function watchdogLacks(ctx: Context): string | undefined {
+  if (ctx.obs.self.watchdog?.mode !== 'required' || ctx.paused || isIdle(ctx)) return undefined;
+  const timeout = timeoutNow(ctx);
+  if (timeout.kind === 'unfit') return timeout.why;
+  return ctx.obs.watchdog.kind === 'unusable' ? ctx.obs.watchdog.why : undefined;
+}
+
+/** No process of a primary may remain: a backend that is still exiting could acknowledge a commit. */
+function isQuiet({ obs, held, mayWrite }: Context): boolean {
+  const { postmaster, health } = obs.postgres;
+  const isStandby = postmaster !== undefined && !mayWrite;
+  const isGone = postmaster === undefined && health.leftovers === 0;
+  return held === undefined && !mayBecomePrimary(obs) && (isStandby || isGone);
+}
+
+function disarm(ctx: Context): Ruling | undefined {
+  if (ctx.obs.watchdog.kind !== 'armed' || (isWanted(ctx) && !isQuiet(ctx))) return undefined;
+  const why = isWanted(ctx) ? 'PostgreSQL accepts no writes' : 'it is not needed in this mode';
+  return {
+    why: `disarming the watchdog: ${why}`,
+    steps: [{ kind: 'disarmWatchdog' }],
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
+}
+
+function arm(ctx: Context): Ruling | undefined {
+  const { watchdog } = ctx.obs;
+  const timeout = timeoutNow(ctx);
+  if (ctx.held === undefined || !isWanted(ctx) || timeout.kind === 'unfit' || watchdog.kind === 'unusable')
+    return undefined;
+  if (watchdog.kind === 'armed' && (watchdog.requestedS ?? watchdog.timeoutS) === timeout.timeoutS) return undefined;
+  return {
+    why: `arming the watchdog with a timeout of ${timeout.timeoutS} s`,
+    steps: [{ kind: 'armWatchdog', timeoutS: timeout.timeoutS }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+function giveUp(ctx: Context): Ruling | undefined {
+  const { held, obs } = ctx;
+  const lack = watchdogLacks(ctx);
+  if (held === undefined || lack === undefined || obs.job !== undefined) return undefined;
+  const problem = HA_ERRORS.requiredWatchdogUnusable({ reason: lack });
+  const why = problem.message;
+  if (ctx.mayWrite) {
+    // Only a primary that was already running gets here. The guard fences it until the device is free and can be armed.
+    if (obs.watchdog.kind === 'unusable' && obs.watchdog.isBusy === true) return undefined;
+    const job = { kind: 'stop', mode: 'immediate', checkpointFirst: false, why } as const;
+    return { why, level: 'ERROR', problem, steps: [startJob(ctx, job, LIMITS.stopMs)], wakeInMs: LIMITS.paceMs };
+  }
+  return {
+    why,
+    level: 'DEBUG',
+    steps: [releaseStep(ctx, held.term, undefined)],
+    events: [
+      {
+        kind: 'leader.released',
+        text: `${ctx.me} is releasing the leader lock: ${why}`,
+        level: 'ERROR',
+        problem,
+        evidence: { reign: held.term },
+      },
+    ],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** Runs before the maintenance mode rules: a watchdog that gets no keepalives would reset the host. */
+export const WATCHDOG_REST_RULES: readonly Rule[] = [
+  { id: 'W10', title: 'disarm the watchdog when it is not needed', match: disarm },
+];
+
+/** Runs before any rule that makes this member a primary. */
+export const WATCHDOG_RULES: readonly Rule[] = [
+  { id: 'W20', title: 'arm the watchdog', match: arm },
+  { id: 'W30', title: 'give up leadership if a required watchdog cannot be used', match: giveUp },
+];

@@ -1,0 +1,172 @@
+// Stops the cluster for an operation, such as a restore, and starts it on the new data. core/stop has the writes that ask for this.
+import { HA_ERRORS } from '../../../../errors/ha.ts';
+import type { ClusterView } from '../../../model/cluster.ts';
+import {
+  formerSystemIds,
+  lastRestore,
+  predatesRestore,
+  type RestoreRun,
+  stoppedProblem,
+  stoppingFor,
+  unfinishedRestore,
+  UPGRADE,
+} from '../../../model/restore.ts';
+import { plannedStop } from '../../actions/planned-stop.ts';
+import { releaseStep } from '../../actions/release.ts';
+import { takeOverOf } from '../../actions/take-over.ts';
+import { setAsideStep } from '../../actions/unrewindable.ts';
+import { type Context, controlOf, type Rule, type Ruling } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { asWarning } from '../../context/ruling.ts';
+import { vacant } from '../../questions/election/vacant.ts';
+import { boundMs } from '../../questions/lease/failsafe.ts';
+import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
+import { localSystemId } from '../bootstrap/identity.ts';
+
+function causeOf({ member, kind }: RestoreRun): string {
+  return kind === undefined
+    ? `${member} is restoring the cluster`
+    : `${member} is stopping the cluster for its ${kind}`;
+}
+
+/** Replicas stop after the leader, so that they receive all of its WAL in case the restore is undone. */
+function stop(ctx: Context): Ruling | undefined {
+  const run = stoppingFor(ctx);
+  if (run === undefined || ctx.obs.postgres.postmaster === undefined) return undefined;
+  if (ctx.leader !== undefined && ctx.leader.name !== ctx.me) return undefined;
+  // A replica can only be upgraded if it has replayed all WAL, so the upgrade says when it stops.
+  if (run.kind === UPGRADE && run.phase === 'stopping' && ctx.standby !== undefined && ctx.leader === undefined)
+    return undefined;
+  const why = causeOf(run);
+  const steps = [
+    ctx.obs.job === undefined
+      ? plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why })
+      : ({ kind: 'cancelJob', why } as const),
+  ];
+  return { why: `${why}; stopping PostgreSQL`, steps, wakeInMs: LIMITS.paceMs };
+}
+
+function release(ctx: Context): Ruling | undefined {
+  const run = stoppingFor(ctx);
+  const term = ctx.held?.term ?? (ctx.leader?.name === ctx.me ? ctx.leader.term : undefined);
+  if (run === undefined || term === undefined || !surelyWritesNothing(ctx)) return undefined;
+  const control = controlOf(ctx);
+  const text = `${ctx.me} is releasing the leader lock: ${causeOf(run)}`;
+  return {
+    why: text,
+    level: 'DEBUG',
+    steps: [releaseStep(ctx, term, control?.state === 'shut down' ? control.checkpointLsn : undefined)],
+    events: [{ kind: 'leader.released', text, evidence: { reign: term } }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** A leader that cannot reach etcd does not see the request. It stops when this member's last grant expires. */
+function outlastGrant(ctx: Context): Ruling | undefined {
+  const run = stoppingFor(ctx);
+  if (run?.phase !== 'stopping' || boundMs(ctx) === 0) return undefined;
+  // Clients are waiting, and no other leader can have outlasted this member's own term.
+  if (run.kind === UPGRADE && ctx.view?.term.value?.name === ctx.me) return undefined;
+  return {
+    why: `${causeOf(run)}; waiting for a failsafe grant to expire`,
+    wakeInMs: Math.min(boundMs(ctx), LIMITS.primaryQuietMs),
+  };
+}
+
+function stayDown(ctx: Context): Ruling | undefined {
+  const run = stoppingFor(ctx);
+  if (run === undefined) return undefined;
+  const problem = stoppedProblem(run);
+  return { why: problem.message, problem, wakeInMs: LIMITS.primaryQuietMs };
+}
+
+/** The hold is on the member's disk, so it also applies while the outcome of the upgrade is unknown. */
+function obeyHold({ obs, view }: Context): Ruling | undefined {
+  const { data } = obs.postgres;
+  if (data.kind !== 'unreadable' || data.hold === undefined) return undefined;
+  const problem = data.hold === 'kept' ? HA_ERRORS.keptForUndo() : HA_ERRORS.heldForUpgrade();
+  const isEndingSoon = view?.restore?.value?.run !== undefined;
+  return { why: problem.message, problem, wakeInMs: isEndingSoon ? LIMITS.paceMs : LIMITS.primaryQuietMs };
+}
+
+/** An upgrade that was rolled back commits nothing, and starts the data that the cluster had. */
+function isDataToStart(ctx: Context, view: ClusterView, timeline: number): boolean {
+  const { data } = ctx.obs.postgres;
+  if (timeline !== view.term.value?.timeline) return false;
+  if (unfinishedRestore(view)?.kind !== UPGRADE) return timeline === lastRestore(view)?.timeline;
+  return data.kind === 'cluster' && !data.standbySignal && data.control.systemId === view.initialize.value;
+}
+
+function runToStart({ view, obs, leader, paused }: Context): RestoreRun | undefined {
+  const run = view && unfinishedRestore(view);
+  return run?.phase === 'starting' && !paused && leader === undefined && obs.lease.kind === 'none' ? run : undefined;
+}
+
+/** Only this member has the restored data, so no election is needed. Rule D10 then starts it on its own timeline. */
+function takeKey(ctx: Context): Ruling | undefined {
+  const { view } = ctx;
+  const control = controlOf(ctx);
+  const run = runToStart(ctx);
+  if (view === undefined || run === undefined || control?.state !== 'shut down') return undefined;
+  const timeline = control.checkpointTimeline;
+  if (!isDataToStart(ctx, view, timeline)) return undefined;
+  const isUpgrade = run.kind === UPGRADE;
+  const text = `${ctx.me} has ${isUpgrade ? 'ended the stop for its upgrade' : 'the restored data'} and is acquiring the leader lock`;
+  return {
+    why: text,
+    level: 'DEBUG',
+    steps: [{ kind: 'takeKey', takeOver: { ...takeOverOf(ctx, view), timeline } }],
+    // Failures of the replaced data must not delay the start.
+    memory: {
+      holdOffMs: 0,
+      startTries: 0,
+      reclone: undefined,
+      recorded: undefined,
+      ...(isUpgrade && { syncNamesSet: undefined }),
+    },
+    events: [{ kind: 'leader.acquired', text }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** The cluster was restored from another cluster's backup, so this member's data cannot be rewound. */
+function replaceData(ctx: Context): Ruling | undefined {
+  const replaced = formerSystemIds(ctx.view && lastRestore(ctx.view));
+  if (!replaced.some((id) => id === localSystemId(ctx)) || ctx.paused) return undefined;
+  const why = 'the cluster has changed its major version, or was restored from the backup of another cluster';
+  if (ctx.obs.postgres.postmaster !== undefined) {
+    const steps = [plannedStop(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why })];
+    return { why: `${why}; stopping PostgreSQL`, steps, wakeInMs: LIMITS.paceMs };
+  }
+  const isStandbyCluster = ctx.config.standbyCluster !== undefined;
+  if (isStandbyCluster && ctx.held !== undefined) {
+    const steps = [releaseStep(ctx, ctx.held.term, undefined)];
+    return { why: `${why}; releasing the leader lock`, steps, wakeInMs: LIMITS.paceMs };
+  }
+  if ((ctx.leader === undefined && !isStandbyCluster) || ctx.nowMs < ctx.mem.holdOffMs)
+    return { why: `${why}; waiting to clone it`, wakeInMs: LIMITS.primaryQuietMs };
+  return {
+    why: `${why}; moving aside the data directory to clone it`,
+    steps: [setAsideStep(ctx, { work: 'diverged' }, 'moveAside')],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** Even a manual failover is refused, because it would bring back the discarded transactions and lose all later ones. */
+function neverLead(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || !predatesRestore(it.view, it.standby.timeline)) return undefined;
+  const values = { timeline: it.standby.timeline, restored: lastRestore(it.view)?.timeline ?? 0 };
+  return { ...asWarning(HA_ERRORS.dataPredatesRestore(values)), wakeInMs: LIMITS.primaryQuietMs };
+}
+
+export const RESTORE_RULES: readonly Rule[] = [
+  { id: 'Q10', title: 'stop PostgreSQL for a restore', match: stop },
+  { id: 'Q20', title: 'release the leader lock for a restore', match: release },
+  { id: 'Q25', title: 'wait for a failsafe grant to expire before a restore', match: outlastGrant },
+  { id: 'Q30', title: 'do not start PostgreSQL or hold an election during a restore', match: stayDown },
+  { id: 'Q35', title: 'leave the data directory alone while a major upgrade holds it', match: obeyHold },
+  { id: 'Q40', title: 'acquire the leader lock with the restored data', match: takeKey },
+  { id: 'Q50', title: "move aside data that another cluster's backup has replaced", match: replaceData },
+  { id: 'V37', title: 'stay a replica: the data predates a restore', match: neverLead },
+];

@@ -1,0 +1,38 @@
+// A replica connects to a new upstream only after it has replayed the WAL that it has, and a query can block that for as long as
+// max_standby_streaming_delay. If the leader needs this replica as a synchronous standby, the query has to end.
+import { containsName } from '../../../election/union.ts';
+import { isNeverSync } from '../../../model/sync-tags.ts';
+import { type Context, leaderServes, memberOf, type Ruling, settingsWith, startJob } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { targetToFollow } from '../../questions/slots/slot-context.ts';
+
+/** The time that other replicas get to become synchronous first. */
+const GRACE_MS = 2_000;
+
+function isNeeded(ctx: Context): boolean {
+  const { view, config, me } = ctx;
+  if (view === undefined || config.synchronousMode === 'off' || config.standbyCluster !== undefined) return false;
+  const others = view.members.filter(
+    ({ name, data }) =>
+      name !== me && data.replicationState === 'streaming' && containsName(view.sync.value.voters, name),
+  );
+  return others.length < Math.max(1, config.synchronousNodeCount) && !isNeverSync(memberOf(ctx, me)?.data.tags);
+}
+
+function isKeptFromStreaming({ standby, mem, nowMs }: Context): boolean {
+  if (standby?.replayStall !== 'blocked' || standby.upstream === undefined) return false;
+  return standby.receiver?.status !== 'streaming' && nowMs - (mem.notStreamingSinceMs ?? nowMs) >= GRACE_MS;
+}
+
+export function unblockNeededStandby(ctx: Context): Ruling | undefined {
+  if (!isKeptFromStreaming(ctx) || ctx.paused || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
+  const follow = targetToFollow(ctx);
+  if (follow === undefined || follow.member !== ctx.leader?.name || !leaderServes(ctx) || !isNeeded(ctx))
+    return undefined;
+  const job = { kind: 'follow', follow, settings: settingsWith(ctx, undefined), unblocksReplay: true } as const;
+  return {
+    why: `${follow.member} needs a synchronous standby; terminating the sessions that block replay`,
+    steps: [startJob(ctx, job, LIMITS.followMs)],
+    wakeInMs: LIMITS.paceMs,
+  };
+}

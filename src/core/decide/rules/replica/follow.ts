@@ -1,0 +1,323 @@
+import { containsName } from '../../../election/union.ts';
+import type { LeaderKey } from '../../../model/cluster.ts';
+import type { FollowTarget } from '../../../model/job.ts';
+import type { StandbyStatus } from '../../../model/local-postgres.ts';
+import type { Memory } from '../../../model/memory.ts';
+import { judgeDivergence } from '../../../recovery/divergence.ts';
+import { sameUpstream } from '../../../topology/upstream.ts';
+import { whomToFollow } from '../../../topology/whom-to-follow.ts';
+import { recordedHere } from '../../actions/healing.ts';
+import { resumePausedReplay } from '../../actions/paused-replay.ts';
+import {
+  type Context,
+  hasNewSettings,
+  isTagged,
+  leaderServes,
+  memberOf,
+  type Rule,
+  type Ruling,
+  settingsGiven,
+  settingsWith,
+  startJob,
+} from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { allowsHandover, deferralMs } from '../../questions/election/handover.ts';
+import { cutOffForElection, expectsLockAfterCrash } from '../../questions/election/may-win.ts';
+import { suspected } from '../../questions/election/suspicion.ts';
+import { whyNotMe } from '../../questions/election/why-not-me.ts';
+import { isLeaderStandby, leaderLine } from '../../questions/replica/leader-line.ts';
+import { targetToFollow } from '../../questions/slots/slot-context.ts';
+import { dueOf } from '../../questions/switchover/due.ts';
+import { expectedStandbys } from '../../questions/switchover/next-standbys.ts';
+import { mayStream } from '../server/down.ts';
+import { slotTask } from '../../tasks/slot-tasks.ts';
+import { unblockNeededStandby } from './blocked-standby.ts';
+import { copyLogicalSlots } from './copy-slots.ts';
+
+interface Following {
+  readonly leader: LeaderKey;
+  readonly standby: StandbyStatus;
+}
+
+function following(ctx: Context): Following | undefined {
+  const { leader, standby } = ctx;
+  if (leader === undefined || leader.name === ctx.me || standby === undefined) return undefined;
+  return { leader, standby };
+}
+
+function upstreamName({ topology, me }: Context, { leader }: Following): string {
+  return whomToFollow(topology, me) ?? leader.name;
+}
+
+/** etcd must confirm that the vote is withdrawn before this member streams again (docs/internals/safety.md). */
+export function withdraw(ctx: Context): Ruling | undefined {
+  if (ctx.leader === undefined || ctx.leader.name === ctx.me || ctx.held !== undefined || mayStream(ctx))
+    return undefined;
+  if (suspected(ctx) !== undefined) return undefined;
+  const hasVote = ctx.view?.votes.some((vote) => vote.name === ctx.me) ?? false;
+  if (!hasVote && !ctx.obs.unsettled.has('vote'))
+    return { why: 'the vote has been withdrawn', level: 'DEBUG', memory: { vote: undefined }, wakeInMs: 0 };
+  return {
+    why: [whyNotMe(ctx), `${ctx.leader.name} is the leader; withdrawing this member's vote`]
+      .filter((part) => part !== undefined)
+      .join('; '),
+    steps: [{ kind: 'withdrawVote', term: ctx.leader.term }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** The leader has acquired the lock and is not promoted yet, and this member receives no WAL. */
+function awaitingPromotion(ctx: Context): Following | undefined {
+  const it = following(ctx);
+  if (it === undefined || it.standby.receiver !== undefined || ctx.view?.term.revision !== it.leader.term)
+    return undefined;
+  const { state, role } = memberOf(ctx, it.leader.name)?.data ?? {};
+  return state === 'running' && (role === 'replica' || role === 'promoted') && allowsHandover(ctx) ? it : undefined;
+}
+
+/** The new primary's first commit waits for this member, and its WAL is a prefix of the winner's. */
+function isFirstStandby({ view, config, me }: Context, standby: StandbyStatus): boolean {
+  const from = view?.term.value?.from;
+  if (view?.sync.value.leader === undefined || from === undefined) return false;
+  if (!config.synchronousModeStrict && !containsName(view.sync.value.voters, me)) return false;
+  return standby.replayedAll && standby.timeline === from.timeline && standby.receivedLsn <= from.lsn;
+}
+
+/** Connects while the winner is still a standby. PostgreSQL keeps the connection across the promotion. */
+function followWinner(ctx: Context): Ruling | undefined {
+  const it = awaitingPromotion(ctx);
+  if (it === undefined || !isFirstStandby(ctx, it.standby) || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
+  const target = targetToFollow(ctx);
+  if (target?.member !== it.leader.name || sameUpstream(it.standby.upstream, target.upstream)) return undefined;
+  return startFollowing(ctx, it.standby, target);
+}
+
+/** If the promotion is quick, one reload replaces the two of R20 and R40. */
+function awaitPromotion(ctx: Context): Ruling | undefined {
+  const it = awaitingPromotion(ctx);
+  const wakeInMs = deferralMs(ctx, ctx.mem.termSeen?.sinceMs);
+  if (it === undefined || it.standby.receiverRuns || wakeInMs === 0) return undefined;
+  return { why: `waiting for ${it.leader.name} to be promoted`, level: 'DEBUG', wakeInMs };
+}
+
+/** There is a new leader, but this standby still points to the old one. It must not receive more WAL from there. */
+function cutOff(ctx: Context): Ruling | undefined {
+  const it = following(ctx);
+  if (it === undefined || it.standby.upstream === undefined) return undefined;
+  const target = targetToFollow(ctx);
+  if (target !== undefined && sameUpstream(it.standby.upstream, target.upstream)) return undefined;
+  if (leaderServes(ctx) && target !== undefined) return undefined;
+  return {
+    why: reasonToCutOff(ctx, it.leader.name),
+    steps: [startJob(ctx, { kind: 'cutOff', settings: settingsWith(ctx, undefined) }, LIMITS.cutOffMs)],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/**
+ * Only for a Kornak leader. Patroni publishes `stopping` before its last checkpoint, during which much WAL may still
+ * arrive.
+ */
+function isHandingOverToMe(ctx: Context, leader: string): boolean {
+  const request = ctx.view?.failover.value;
+  if (request?.candidate !== ctx.me || dueOf(ctx, request) !== 'now') return false;
+  const data = memberOf(ctx, leader)?.data;
+  return data?.kornak !== undefined && (data.state === 'stopping' || data.state === 'stopped');
+}
+
+function handOverCause(ctx: Context, leader: string): string | undefined {
+  if (isHandingOverToMe(ctx, leader)) return `${leader} has stopped for a switchover to this member`;
+  return expectsLockAfterCrash(ctx, leader) ? `PostgreSQL on ${leader} has crashed` : undefined;
+}
+
+/**
+ * The leader is about to hand over to this member, and the stream has ended. Stopping the WAL receiver now, while the
+ * leader checks that this member can take over, speeds up the promotion. If the leader stays, streaming resumes.
+ */
+function cutOffForHandOver(ctx: Context): Ruling | undefined {
+  const it = following(ctx);
+  if (it === undefined || it.standby.upstream === undefined || it.standby.receiver !== undefined) return undefined;
+  if (ctx.obs.job !== undefined) return undefined;
+  const cause = handOverCause(ctx, it.leader.name);
+  if (cause === undefined) return undefined;
+  const joining = isHandingOverToMe(ctx, it.leader.name) ? expectedStandbys(ctx, it.leader.name) : [];
+  return {
+    why: `${cause}; stopping the WAL receiver`,
+    steps: [cutOffForElection(ctx, joining)],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+function reasonToCutOff(ctx: Context, leader: string): string {
+  return isTagged(ctx, ctx.me, 'nostream')
+    ? 'this member is tagged nostream; stopping the WAL receiver and using only the archive'
+    : `${leader} is the new leader; disconnecting from the previous upstream`;
+}
+
+function stopDiverged(ctx: Context): Ruling | undefined {
+  const it = following(ctx);
+  const line = it === undefined ? undefined : leaderLine(ctx);
+  if (it === undefined || line === undefined || !it.standby.replayedAll) return undefined;
+  const verdict = judgeDivergence(
+    { position: { timeline: it.standby.timeline, lsn: it.standby.receivedLsn }, cleanPrimary: false },
+    line,
+  );
+  if (verdict.kind !== 'diverged' || recordedHere(ctx)?.verdict === 'none') return undefined;
+  return {
+    why: `timeline diverged from leader ${it.leader.name}: ${verdict.why}; stopping PostgreSQL for repair`,
+    level: 'WARNING',
+    steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'diverged' }, LIMITS.stopMs)],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** Restarts the timer for a new upstream, so that errors from the previous one do not trigger a repair. */
+function timeForUpstream({ nowMs }: Context, { upstream }: StandbyStatus, target: FollowTarget): Partial<Memory> {
+  return upstream === undefined || sameUpstream(upstream, target.upstream) ? {} : { notStreamingSinceMs: nowMs };
+}
+
+function follow(ctx: Context): Ruling | undefined {
+  const it = following(ctx);
+  if (it === undefined) return undefined;
+  const target = targetToFollow(ctx);
+  if (target === undefined || !leaderServes(ctx)) return undefined;
+  // A standby that streams without its slot, or through the wrong one, cannot be a synchronous standby.
+  const usesSlot = it.standby.receiver === undefined || it.standby.receiver.slot === target.slot;
+  if (sameUpstream(it.standby.upstream, target.upstream) && usesSlot) return undefined;
+  if (leaderLine(ctx) === undefined && !isLeaderStandby(ctx))
+    return {
+      why: `waiting for leader ${it.leader.name} to publish its timeline history`,
+      wakeInMs: LIMITS.primaryQuietMs,
+    };
+  if (ctx.nowMs < ctx.mem.holdOffMs)
+    return { why: 'could not change the upstream; waiting to retry', wakeInMs: ctx.mem.holdOffMs - ctx.nowMs };
+  return startFollowing(ctx, it.standby, target);
+}
+
+function startFollowing(ctx: Context, standby: StandbyStatus, target: FollowTarget): Ruling {
+  return {
+    why: `following ${target.member}`,
+    level: 'DEBUG',
+    steps: [startJob(ctx, { kind: 'follow', follow: target, settings: settingsWith(ctx, undefined) }, LIMITS.followMs)],
+    memory: { ...settingsGiven(ctx), ...timeForUpstream(ctx, standby, target), role: 'replica' },
+    events: [{ kind: 'member.following', text: `${ctx.me} is now following ${target.member}` }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** An election may follow at once, and slot work would hold up the loop. */
+function hasJustLostStream({ mem, nowMs, standby }: Context): boolean {
+  const lostMs = mem.hasStreamed && standby?.receiverRuns === false ? mem.notStreamingSinceMs : undefined;
+  return lostMs !== undefined && nowMs - lostMs < LIMITS.refusedMs;
+}
+
+/**
+ * Keeps and advances the other members' slots, so that they exist after a promotion. Drops nothing until the leader is
+ * running.
+ */
+function keepSlots(ctx: Context): Ruling | undefined {
+  const task = following(ctx) === undefined || hasJustLostStream(ctx) ? undefined : slotTask(ctx, !leaderServes(ctx));
+  if (task === undefined) return undefined;
+  const { why, level, steps, memory, events } = task;
+  return { why, level, steps, memory, events, wakeInMs: LIMITS.primaryQuietMs };
+}
+
+function copySlots(ctx: Context): Ruling | undefined {
+  const it = following(ctx);
+  return it === undefined || ctx.paused ? undefined : copyLogicalSlots(ctx, it.standby);
+}
+
+function resumeReplay(ctx: Context): Ruling | undefined {
+  const it = following(ctx);
+  return it && resumePausedReplay(ctx, it.standby);
+}
+
+function applyConfig(ctx: Context): Ruling | undefined {
+  const it = following(ctx);
+  if (it === undefined || !hasNewSettings(ctx)) return undefined;
+  return {
+    why: 'applying the changed configuration',
+    steps: [
+      {
+        kind: 'applySettings',
+        settings: settingsWith(ctx, undefined),
+        callback: { action: 'on_reload', role: 'replica' },
+      },
+    ],
+    memory: settingsGiven(ctx),
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
+}
+
+/** After a failed connection, a standby waits several seconds before it retries. A reload ends that wait. */
+function nudge(ctx: Context): Ruling | undefined {
+  const it = following(ctx);
+  if (it === undefined || it.standby.receiverRuns || it.standby.upstream === undefined || !leaderServes(ctx))
+    return undefined;
+  const { nudgedMs, leaderCrashes } = ctx.mem;
+  const hasRestartedSince = leaderCrashes !== undefined && leaderCrashes.lastMs > nudgedMs;
+  if (ctx.nowMs - nudgedMs < LIMITS.nudgeMs && !hasRestartedSince) return undefined;
+  const { hasStreamed, notStreamingSinceMs = -Infinity } = ctx.mem;
+  const wakeInMs = notStreamingSinceMs + LIMITS.firstNudgeMs - ctx.nowMs;
+  if (hasStreamed && wakeInMs > 0)
+    return { why: `the stream from ${upstreamName(ctx, it)} has ended`, level: 'DEBUG', wakeInMs };
+  return {
+    why: `not connected to ${upstreamName(ctx, it)}; reloading PostgreSQL to retry now`,
+    level: 'DEBUG',
+    steps: [{ kind: 'applySettings', settings: settingsWith(ctx, undefined) }],
+    memory: { nudgedMs: ctx.nowMs },
+    wakeInMs: LIMITS.nudgeMs,
+  };
+}
+
+/**
+ * The WAL receiver has no connection timeout, and can hang for hours if its peer disappears while it connects. R40 then
+ * starts a new one. The interval grows for as long as this does not help.
+ */
+function endHungReceiver(ctx: Context): Ruling | undefined {
+  const { connectingSinceMs: sinceMs, notStreamingSinceMs } = ctx.mem;
+  if (sinceMs === undefined || following(ctx) === undefined || ctx.paused || !leaderServes(ctx)) return undefined;
+  const forMs = ctx.nowMs - sinceMs;
+  const failingMs = sinceMs - (notStreamingSinceMs ?? sinceMs);
+  const patienceMs = Math.min(Math.max(LIMITS.connectingMs, failingMs / 2), LIMITS.connectingMaxMs);
+  if (forMs < patienceMs) return undefined;
+  return {
+    why: `the WAL receiver has been connecting for ${Math.round(forMs / 1000)} s; restarting it`,
+    level: 'WARNING',
+    steps: [startJob(ctx, { kind: 'cutOff', settings: settingsWith(ctx, undefined) }, LIMITS.cutOffMs)],
+    memory: { connectingSinceMs: undefined },
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+function secondary(ctx: Context): Ruling | undefined {
+  const it = following(ctx);
+  if (it === undefined) return undefined;
+  const streaming = it.standby.receiver?.status === 'streaming';
+  if (isTagged(ctx, ctx.me, 'nostream'))
+    return { why: `no action. I am (${ctx.me}), a secondary tagged nostream, and the leader is (${it.leader.name})` };
+  if (!streaming)
+    return { why: `not streaming from ${upstreamName(ctx, it)} yet`, level: 'DEBUG', wakeInMs: LIMITS.nudgeMs };
+  return { why: `no action. I am (${ctx.me}), a secondary, and following a leader (${it.leader.name})` };
+}
+
+export const REPLICA_RULES: readonly Rule[] = [
+  { id: 'R10', title: 'withdraw the vote once there is a leader', match: withdraw },
+  { id: 'R15', title: 'follow the winner early if its commits will wait for this member', match: followWinner },
+  { id: 'R18', title: 'wait briefly for the winner to be promoted', match: awaitPromotion },
+  { id: 'R20', title: 'disconnect from a former leader', match: cutOff },
+  { id: 'R22', title: 'disconnect from a leader that is about to hand over', match: cutOffForHandOver },
+  { id: 'R30', title: 'stop a diverged replica', match: stopDiverged },
+  { id: 'R40', title: 'follow the leader', match: follow },
+  { id: 'R57', title: 'resume paused WAL replay', match: resumeReplay },
+  { id: 'R60', title: 'apply a changed configuration', match: applyConfig },
+  {
+    id: 'R80',
+    title: 'make a disconnected standby retry immediately',
+    match: (ctx) => unblockNeededStandby(ctx) ?? nudge(ctx),
+  },
+  { id: 'R82', title: 'restart a WAL receiver that hangs while connecting', match: endHungReceiver },
+  { id: 'R50', title: 'create, advance and drop slots', match: keepSlots },
+  { id: 'R55', title: 'copy logical slots from the leader', match: copySlots },
+  { id: 'R90', title: 'continue as a replica', match: secondary },
+];

@@ -1,0 +1,146 @@
+// The primary has crashed under synchronous replication. A standby that has every commit can serve sooner than a
+// restart with crash recovery.
+import { HA_ERRORS } from '../../../../errors/ha.ts';
+import { unionOf } from '../../../election/union.ts';
+import { known } from '../../../model/seen.ts';
+import { releaseStep } from '../../actions/release.ts';
+import { type Context, controlOf, type Rule, type Ruling } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { allowsHandover } from '../../questions/election/handover.ts';
+import {
+  backlogBytes,
+  backlogLimitBytes,
+  crashChoice,
+  fasterStandbys,
+  isHandoverEnabled,
+  recoveryBytes,
+  reportedStatus,
+} from '../../questions/leader/crash-choice.ts';
+import { leaderLine } from '../../questions/replica/leader-line.ts';
+import { runningOthers } from '../../tasks/sync-task.ts';
+
+function isDownAndIdle(ctx: Context): boolean {
+  return controlOf(ctx) !== undefined && ctx.obs.job === undefined;
+}
+
+/** The work towards a restart in place that is running now. */
+function restartWork({ obs: { job, postgres } }: Context): 'check' | 'recovery' | undefined {
+  if (job === undefined || job.cancelled) return undefined;
+  if (job.job.kind === 'checkWal') return 'check';
+  return job.job.kind === 'startPrimary' && postgres.starting ? 'recovery' : undefined;
+}
+
+/** Ends a restart in place that a standby would beat. D12 releases the lock only once no process is left. */
+function interruptRestart(ctx: Context): Ruling | undefined {
+  const choice = crashChoice(ctx);
+  const work = restartWork(ctx);
+  if (choice === undefined || work === undefined || choice.crash.interruptions >= LIMITS.startTries) return undefined;
+  const faster = fasterStandbys(ctx, choice);
+  if (faster.length === 0) return undefined;
+  const why = `${faster.join(', ')} can take over sooner`;
+  return {
+    why: `${work === 'check' ? 'cancelling the WAL check' : 'killing PostgreSQL during crash recovery'}: ${why}`,
+    steps: [{ kind: work === 'check' ? 'cancelJob' : 'fence', why }],
+    memory: { crash: { ...choice.crash, interruptions: choice.crash.interruptions + 1 } },
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+function handOver(ctx: Context): Ruling | undefined {
+  const choice = crashChoice(ctx);
+  if (choice === undefined || !isDownAndIdle(ctx)) return undefined;
+  const ready = fasterStandbys(ctx, choice);
+  if (ready.length === 0) return undefined;
+  const { term } = choice.held;
+  const holders = `${ready.join(', ')} ${ready.length > 1 ? 'have' : 'has'} every acknowledged commit`;
+  const problem = HA_ERRORS.failoverAfterCrash();
+  return {
+    why: `PostgreSQL crashed and ${holders}; releasing the leader lock`,
+    level: 'DEBUG',
+    steps: [releaseStep(ctx, term, undefined)],
+    memory: { standAsideUntilMs: Math.max(ctx.mem.standAsideUntilMs, ctx.nowMs + LIMITS.crashAsideMs) },
+    events: [
+      {
+        kind: 'postgres.crashed',
+        text: problem.message,
+        level: 'ERROR',
+        problem,
+        evidence: { reign: term },
+      },
+      {
+        kind: 'leader.released',
+        text: `${ctx.me} is releasing the leader lock after the crash: ${holders}`,
+        level: 'WARNING',
+        evidence: {
+          reign: term,
+          goneForMs: ctx.nowMs - choice.crash.sinceMs,
+          recoveryBytes: recoveryBytes(ctx, choice),
+          backlogBytes: Math.min(...ready.map((name) => backlogBytes(ctx, name, choice))),
+        },
+      },
+    ],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** The synchronous standbys, while the choice waits for their first answers. */
+function awaitedStandbys(ctx: Context): readonly string[] {
+  const choice = crashChoice(ctx);
+  if (choice === undefined || !isDownAndIdle(ctx) || backlogLimitBytes(ctx, choice) < 0) return [];
+  if (ctx.nowMs - (ctx.mem.goneMs ?? -Infinity) >= LIMITS.crashAnswerMs) return [];
+  const isAwaited = (name: string): boolean => {
+    const answer = ctx.obs.peers.get(name);
+    return answer === undefined || (known(answer) !== undefined && reportedStatus(ctx, name, choice) === undefined);
+  };
+  return choice.voters.some((name) => isAwaited(name)) ? choice.voters : [];
+}
+
+/** The synchronous standbys to ask now whether they can take over. They are asked throughout a restart in place. */
+export function standbysToAsk(ctx: Context): readonly string[] {
+  if (restartWork(ctx) === undefined) return awaitedStandbys(ctx);
+  return ctx.nowMs - ctx.mem.probedMs >= LIMITS.crashProbeMs ? (crashChoice(ctx)?.voters ?? []) : [];
+}
+
+function askStandbys(ctx: Context): Ruling | undefined {
+  const probe = awaitedStandbys(ctx);
+  if (probe.length === 0) return undefined;
+  return {
+    why: `PostgreSQL crashed; checking whether a synchronous standby (${probe.join(', ')}) can take over`,
+    level: 'DEBUG',
+    probe,
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/**
+ * With `remote_only`, the standbys that the successor may use depend on its site. In strict mode, a promoted successor cannot commit
+ * if the other replica fails to follow it.
+ */
+function mayBeNeededAsStandby(ctx: Context): boolean {
+  const { synchronousCrossSite, synchronousNodeCount, synchronousModeStrict } = ctx.config;
+  if (synchronousModeStrict && leaderLine(ctx) !== undefined) return true;
+  return synchronousCrossSite === 'remote_only' || runningOthers(ctx).length <= synchronousNodeCount;
+}
+
+/**
+ * Crash recovery syncs the entire data directory, which slows down a promotion and the first logins on a shared host or shared storage.
+ * It does not wait if the successor needs this member as a synchronous standby.
+ */
+function awaitPromotion(ctx: Context): Ruling | undefined {
+  const { mem, nowMs, view } = ctx;
+  const control = controlOf(ctx);
+  if (control === undefined || view === undefined || ctx.held !== undefined || mem.goneMs === undefined)
+    return undefined;
+  const leftMs = Math.min(mem.standAsideUntilMs, mem.goneMs + LIMITS.crashAsideMs) - nowMs;
+  if (leftMs <= 0 || unionOf(view).length === 0 || !isHandoverEnabled(ctx, control) || !allowsHandover(ctx))
+    return undefined;
+  if (mayBeNeededAsStandby(ctx)) return undefined;
+  return { why: 'letting a standby take over before running crash recovery', wakeInMs: leftMs };
+}
+
+export const CRASH_RULES: readonly Rule[] = [
+  { id: 'D11', title: 'end a WAL check or recovery when a synchronous standby is faster', match: interruptRestart },
+  { id: 'D12', title: 'hand over to a synchronous standby after a crash', match: handOver },
+  { id: 'D13', title: 'check the synchronous standbys after a crash', match: askStandbys },
+  { id: 'D32', title: 'stay down after a crash while the successor takes over', match: awaitPromotion },
+];

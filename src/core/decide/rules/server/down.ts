@@ -1,0 +1,260 @@
+import { POSTGRES_ERRORS } from '../../../../errors/postgres.ts';
+import type { Problem } from '../../../../errors/problem.ts';
+import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
+import type { FollowTarget } from '../../../model/job.ts';
+import { isCrashed } from '../../../recovery/divergence.ts';
+import { namesToRestartWith } from '../../../sync/first-names.ts';
+import { healing } from '../../actions/healing.ts';
+import { releaseStep } from '../../actions/release.ts';
+import { disposalOf, recloneBroken } from '../../actions/unrewindable.ts';
+import {
+  claimedTimeline,
+  type Context,
+  controlOf,
+  leaderServes,
+  type Rule,
+  type Ruling,
+  settingsGiven,
+  settingsWith,
+  startJob,
+  syncManner,
+} from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { asError, asDebug } from '../../context/ruling.ts';
+import { isStandbyClusterTerm, leadsStandby, remoteText, remoteToFollow } from '../../context/standby-cluster.ts';
+import { mayOthersLead } from '../../failover/may-others-lead.ts';
+import { allowsHandover } from '../../questions/election/handover.ts';
+import { isFailoverPossible } from '../../questions/members/could-lead.ts';
+import { repairSource } from '../../questions/replica/repair-source.ts';
+import { isAdvancing } from '../../questions/server/progress.ts';
+import { targetToFollow } from '../../questions/slots/slot-context.ts';
+import { isStartOverdue, startLimitText } from './slow-start.ts';
+
+/**
+ * The `synchronous_standby_names` to start with: every voter in /sync, plus any standby that an in-flight write of
+ * /sync may add. Those standbys were already in the previous setting.
+ */
+export function syncNamesOfTerm(ctx: Context): string | undefined {
+  const { view, mem, config } = ctx;
+  if (view?.sync.value.leader === ctx.me) return namesToRestartWith(view.sync.value, mem.syncNamesSet, syncManner(ctx));
+  // /sync was deleted, or etcd was restored from a snapshot. That is no reason to stop waiting for the standbys.
+  return config.synchronousMode === 'off' || mem.syncNamesSeen === '' ? undefined : mem.syncNamesSeen;
+}
+
+function startPrimary(ctx: Context, why: string): Ruling {
+  const syncNames = syncNamesOfTerm(ctx);
+  return {
+    why,
+    steps: [
+      startJob(
+        ctx,
+        { kind: 'startPrimary', settings: settingsWith(ctx, syncNames) },
+        Math.max(ctx.config.primaryStartTimeoutMs, LIMITS.takeUpMs),
+      ),
+    ],
+    memory: { ...settingsGiven(ctx), syncNamesSet: syncNames, switchover: undefined },
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** A newly initialized cluster has never had a primary, so it starts without a new timeline. */
+function startNewCluster(ctx: Context): Ruling | undefined {
+  const control = controlOf(ctx);
+  if (control === undefined || ctx.held === undefined || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
+  const { data } = ctx.obs.postgres;
+  // A former primary that was turned into a standby needs a promotion before it accepts writes again.
+  if (isStandbyClusterTerm(ctx) || (data.kind === 'cluster' && data.standbySignal)) return undefined;
+  const isFirstClaim = claimedTimeline(ctx) === control.checkpointTimeline && ctx.mem.servingTerm === undefined;
+  if (!isFirstClaim || control.state !== 'shut down') return undefined;
+  return startPrimary(ctx, 'starting the new cluster as primary');
+}
+
+function restartCrashed(ctx: Context): Ruling | undefined {
+  const { held, mem } = ctx;
+  if (
+    controlOf(ctx) === undefined ||
+    held === undefined ||
+    mem.servingTerm !== held.term ||
+    mem.switchover !== undefined ||
+    isStandbyClusterTerm(ctx)
+  )
+    return undefined;
+  // Releasing the lock helps only if another member can be promoted.
+  const isHopeless = mem.startTries >= LIMITS.startTries && isFailoverPossible(ctx);
+  if (isHopeless || isStartOverdue(ctx)) {
+    const problem = REPLICATION_ERRORS.primaryDidNotRestart({
+      detail: ctx.obs.postgres.lastError ?? startLimitText(ctx),
+    });
+    return {
+      ...asDebug(problem),
+      steps: [releaseStep(ctx, held.term, undefined)],
+      // Stay out of the next election, so that another member gets the lock.
+      memory: { standAsideUntilMs: ctx.nowMs + LIMITS.unfitAsideMs, resignedTerm: held.term },
+      events: [
+        {
+          kind: 'leader.released',
+          text: `${ctx.me} is ${problem.message}`,
+          level: 'ERROR',
+          problem,
+          evidence: { tries: mem.startTries },
+        },
+      ],
+      wakeInMs: LIMITS.paceMs,
+    };
+  }
+  if (ctx.nowMs < mem.holdOffMs) return { ...asError(startFailure(ctx)), wakeInMs: mem.holdOffMs - ctx.nowMs };
+  if (mem.startTries > 0) return startPrimary(ctx, `starting PostgreSQL as primary again (try ${mem.startTries + 1})`);
+  const problem = REPLICATION_ERRORS.primaryCrashed();
+  const ruling = startPrimary(ctx, problem.message);
+  return {
+    ...ruling,
+    ...asDebug(problem),
+    events: [
+      {
+        kind: 'postgres.crashed',
+        text: problem.message,
+        level: 'ERROR',
+        problem,
+        evidence: { reign: held.term },
+      },
+    ],
+  };
+}
+
+function startFailure({ obs }: Context): Problem {
+  return REPLICATION_ERRORS.startFailed({ detail: obs.postgres.lastError ?? 'no error was reported' });
+}
+
+/** After a switchover, the old primary stays down until the candidate has the lock, so that it does not compete. */
+function awaitSuccessor(ctx: Context): Ruling | undefined {
+  const releasedMs = ctx.mem.switchover?.releasedMs;
+  if (controlOf(ctx) === undefined || releasedMs === undefined || ctx.held !== undefined || ctx.leader !== undefined)
+    return undefined;
+  if (ctx.nowMs - releasedMs > LIMITS.switchedAwayMs || !mayOthersLead(ctx)) return undefined;
+  return { why: `waiting for ${ctx.mem.switchover?.candidate} to become the leader`, wakeInMs: LIMITS.primaryQuietMs };
+}
+
+function isCleanFormerPrimary(ctx: Context): boolean {
+  return controlOf(ctx)?.state === 'shut down' && ctx.mem.role === 'primary' && !ctx.mem.crashRecovered;
+}
+
+/**
+ * A former primary that shut down cleanly lets the waiting clients go first, because its start makes the new leader send WAL. It does
+ * not wait if /sync lacks a standby without it.
+ */
+function awaitFirstCommits(ctx: Context): Ruling | undefined {
+  const { leader, view, mem, me } = ctx;
+  if (!isCleanFormerPrimary(ctx) || !allowsHandover(ctx)) return undefined;
+  if (leader === undefined || leader.name === me || view?.sync.value.leader !== leader.name) return undefined;
+  if (view.sync.value.voters.filter((name) => name !== me).length < ctx.config.synchronousNodeCount) return undefined;
+  const wakeInMs = (mem.termSeen?.sinceMs ?? -Infinity) + LIMITS.firstCommitsMs - ctx.nowMs;
+  return wakeInMs > 0
+    ? { why: `letting ${leader.name} serve its clients before rejoining`, level: 'DEBUG', wakeInMs }
+    : undefined;
+}
+
+function holdOff(ctx: Context): Ruling | undefined {
+  if (controlOf(ctx) === undefined || ctx.nowMs >= ctx.mem.holdOffMs) return undefined;
+  const { lastError } = ctx.obs.postgres;
+  const wakeInMs = ctx.mem.holdOffMs - ctx.nowMs;
+  if (ctx.mem.startTries > 0 && lastError !== undefined) return { ...asError(startFailure(ctx)), wakeInMs };
+  const failure = ctx.mem.crashRecoveryFailure;
+  if (failure !== undefined && ctx.mem.reclone === undefined)
+    return { ...asDebug(failure.problem), ...healing(ctx, 'stream', failure.tries, failure.problem), wakeInMs };
+  return { why: `waiting to retry after a failure: ${lastError ?? 'see "kornakctl events"'}`, wakeInMs };
+}
+
+/**
+ * PostgreSQL itself keeps failing to recover the data, so it cannot be rewound. Other failures, such as a restore that an
+ * operator has prepared in the directory, are no reason to replace it.
+ */
+function giveUpCrashRecovery(ctx: Context): Ruling | undefined {
+  const failure = ctx.mem.crashRecoveryFailure;
+  if (failure?.problem.code !== POSTGRES_ERRORS.crashRecoveryFailed.code || failure.tries < LIMITS.crashRecoveryTries)
+    return undefined;
+  if (repairSource(ctx)?.serves !== true) return undefined;
+  // Without crash recovery the diverged WAL cannot be saved, so `hold` leaves the decision to an operator.
+  if (disposalOf(ctx, ctx.config.usePgRewind ? 'failed' : 'unavailable') === 'keep' || ctx.config.divergence === 'hold')
+    return undefined;
+  return recloneBroken(failure.problem.message);
+}
+
+/** Retried until it succeeds or the data is replaced. Without it, nothing shows whether the data has diverged. */
+function recoverCrash(ctx: Context): Ruling | undefined {
+  const control = controlOf(ctx);
+  if (control === undefined || repairSource(ctx) === undefined || ctx.mem.crashRecovered) return undefined;
+  const { data } = ctx.obs.postgres;
+  // A base backup that has never been started ends where its backup_label says.
+  if (!isCrashed(control) || (data.kind === 'cluster' && data.backupLabel === true)) return undefined;
+  const cannotRecover = (ctx.mem.crashRecoveryFailure ?? ctx.mem.walLoss ?? ctx.obs.postgres.lostFiles) !== undefined;
+  if (cannotRecover && ctx.mem.reclone !== undefined) return undefined;
+  return (
+    giveUpCrashRecovery(ctx) ?? {
+      why: 'the former primary was not shut down cleanly; running crash recovery to find the end of its WAL',
+      steps: [startJob(ctx, { kind: 'recoverCrash' }, LIMITS.crashRecoveryMs)],
+      wakeInMs: LIMITS.paceMs,
+    }
+  );
+}
+
+/** The upstream to start a standby with. A member whose vote exists, or may exist, must not stream. */
+export function leaderToStartWith(ctx: Context): FollowTarget | undefined {
+  const { leader } = ctx;
+  if (leadsStandby(ctx)) return remoteToFollow(ctx);
+  if (leader === undefined || leader.name === ctx.me || !leaderServes(ctx) || !mayStream(ctx)) return undefined;
+  return targetToFollow(ctx);
+}
+
+/**
+ * A rewound standby needs the leader's WAL to become consistent. If it was started with no upstream or with a former
+ * leader, it accepts no queries and a reload does not help, so it is stopped and started again.
+ */
+function restartStuckStandby(ctx: Context): Ruling | undefined {
+  const { postmaster, starting } = ctx.obs.postgres;
+  // In maintenance mode, an operator may have just started it.
+  if (ctx.paused || postmaster === undefined || !starting || ctx.mayWrite || ctx.held !== undefined) return undefined;
+  const leader = leaderToStartWith(ctx)?.member;
+  if (leader === undefined || leader === ctx.mem.startedFollowing || isAdvancing(ctx)) return undefined;
+  if (ctx.nowMs - (ctx.mem.startingSinceMs ?? ctx.nowMs) <= LIMITS.startAloneMs) return undefined;
+  const why = `PostgreSQL cannot finish starting without WAL from the new leader ${leader}; restarting it`;
+  return { why, steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)] };
+}
+
+function startStandby(ctx: Context): Ruling | undefined {
+  if (controlOf(ctx) === undefined) return restartStuckStandby(ctx);
+  const follow = leaderToStartWith(ctx);
+  const where = follow === undefined ? 'without an upstream' : `of ${follow.member}`;
+  const needsLockRoom = ctx.mem.needsLockRoom && !ctx.mem.hasLockRoomFailed;
+  const job = { kind: 'startStandby', follow, settings: settingsWith(ctx, undefined) } as const;
+  return {
+    why: `starting PostgreSQL as a standby ${where}${needsLockRoom ? ", with twice the primary's max_locks_per_transaction" : ''}`,
+    steps: [startJob(ctx, needsLockRoom ? { ...job, needsLockRoom } : job, LIMITS.startStandbyMs)],
+    // The role is replica from now on, even before the server accepts connections.
+    memory: {
+      ...settingsGiven(ctx),
+      syncNamesSet: undefined,
+      role: 'replica',
+      startedFollowing: follow?.member,
+      remoteGiven: remoteText(follow),
+    },
+  };
+}
+
+/** etcd has confirmed that this member has no vote. */
+export function mayStream(ctx: Context): boolean {
+  const hasVote = ctx.view?.votes.some((vote) => vote.name === ctx.me) ?? true;
+  return !hasVote && ctx.mem.vote === undefined && !ctx.obs.unsettled.has('vote');
+}
+
+export const DOWN_RULES: readonly Rule[] = [
+  { id: 'D10', title: 'start a newly initialized cluster', match: startNewCluster },
+  { id: 'D20', title: 'restart a crashed primary under its lease', match: restartCrashed },
+  {
+    id: 'D30',
+    title: 'stay down until the switchover candidate has taken over',
+    match: (ctx) => awaitSuccessor(ctx) ?? awaitFirstCommits(ctx),
+  },
+  { id: 'D40', title: 'wait before retrying after a failure', match: holdOff },
+  { id: 'D50', title: 'run crash recovery to find the end of the WAL', match: recoverCrash },
+  { id: 'D70', title: 'start as a standby, or restart a standby that cannot finish starting', match: startStandby },
+];

@@ -1,0 +1,230 @@
+import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
+import { jobHas } from '../../../model/job-kinds.ts';
+import type { PrimaryStatus } from '../../../model/local-postgres.ts';
+import type { Memory } from '../../../model/memory.ts';
+import type { Unfit } from '../../../model/memory/server.ts';
+import { stopForCandidate } from '../../actions/planned-stop.ts';
+import { releaseStep } from '../../actions/release.ts';
+import type { Context, EventDraft, HeldLease, Rule, Ruling } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { asError, asWarning } from '../../context/ruling.ts';
+import { brokenLink } from '../../questions/leader/broken-link.ts';
+import { lastingLockout } from '../../questions/leader/locked-out.ts';
+import { couldCommitWithoutMe, machineFault } from '../../questions/server/machine-fault.ts';
+import { missingVolumeProblem, needsRestart } from '../../questions/server/own-fitness.ts';
+import { betterOff, storageBarsStart, unfitOf, walFreeMiB } from '../../questions/server/unfit.ts';
+
+interface UnfitLeader {
+  readonly held: HeldLease;
+  readonly unfit: Unfit;
+  /** A healthier member that can take over. */
+  readonly other: string;
+}
+
+function upgradedInPlace({ obs }: Context): Unfit | undefined {
+  if (obs.postgres.fitness?.prefersHandover !== true) return undefined;
+  return { kind: 'failing', why: 'the collation library of this host has changed', canShutDown: true };
+}
+
+/** This member is the leader, its PostgreSQL is unfit, and a healthier member exists. Otherwise there is no failover. */
+function unfitLeader(ctx: Context): UnfitLeader | undefined {
+  const { held, mem } = ctx;
+  if (ctx.paused || held === undefined || mem.servingTerm !== held.term || mem.switchover !== undefined)
+    return undefined;
+  const unfit = unfitOf(ctx) ?? upgradedInPlace(ctx) ?? machineFault(ctx);
+  const other = unfit === undefined ? undefined : betterOff(ctx, unfit)[0]?.name;
+  return unfit === undefined || other === undefined ? undefined : { held, unfit, other };
+}
+
+/**
+ * Backends notice on their own that the postmaster has died, and a server that is being started soon has a postmaster,
+ * so both get a moment. If the lease is lost they get none, because they must not write.
+ */
+function mayTakeTime({ obs, mem, nowMs }: Context): boolean {
+  return obs.lease.kind !== 'lost' && nowMs - (mem.leftoversSinceMs ?? nowMs) < LIMITS.leftoversMs;
+}
+
+/**
+ * Kills processes that outlived the postmaster. Until they are gone, PostgreSQL is not reported as stopped or started
+ * again.
+ */
+function killLeftovers(ctx: Context): Ruling | undefined {
+  const { postmaster, health } = ctx.obs.postgres;
+  if (ctx.paused || postmaster !== undefined || health.leftovers === 0) return undefined;
+  if (ctx.obs.job !== undefined && !jobHas(ctx.obs.job.job, 'background')) return undefined;
+  const mayLeave = ctx.held === undefined && ctx.leader?.name !== ctx.me;
+  if (mayLeave && ctx.obs.requests.some((request) => request.kind === 'shutdown')) return undefined;
+  const problem = REPLICATION_ERRORS.leftoverProcesses({ count: health.leftovers });
+  if (mayTakeTime(ctx))
+    return { why: 'waiting for the remaining PostgreSQL processes to exit', wakeInMs: LIMITS.leftoversMs / 10 };
+  return {
+    ...asWarning(problem),
+    steps: [{ kind: 'fence', why: 'processes remain after the postmaster exited' }],
+    memory: { fencingSinceMs: ctx.mem.fencingSinceMs ?? ctx.nowMs },
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
+}
+
+function unfitEvent(ctx: Context, { unfit, other, held }: UnfitLeader): EventDraft {
+  const problem = REPLICATION_ERRORS.primaryUnfit({ detail: unfit.why, member: other });
+  return {
+    kind: 'member.unfit',
+    text: `${ctx.me} is stepping down: ${problem.message}`,
+    level: 'ERROR',
+    problem,
+    evidence: { unfit: unfit.kind, reign: held.term, walFreeMiB: walFreeMiB(ctx) ?? null },
+  };
+}
+
+/**
+ * A server that cannot write cannot shut down cleanly, so it is killed. If it still sends WAL, a standby gets all of it
+ * first.
+ */
+function killUnfit(ctx: Context): Ruling | undefined {
+  const it = unfitLeader(ctx);
+  if (it === undefined || it.unfit.canShutDown === true || ctx.obs.postgres.postmaster === undefined) return undefined;
+  const { unfit, other, held } = it;
+  if (isReachable(unfit) && ctx.primary !== undefined && !hasAll(ctx, ctx.primary)) return undefined;
+  const isNew = ctx.mem.yielding?.term !== held.term;
+  return {
+    why: `killing PostgreSQL so that ${other} can take over: ${unfit.why}`,
+    level: 'WARNING',
+    steps: [{ kind: 'fence', why: unfit.why }],
+    memory: { yielding: { ...unfit, term: held.term }, fencingSinceMs: ctx.mem.fencingSinceMs ?? ctx.nowMs },
+    events: isNew ? [unfitEvent(ctx, it)] : [],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** A shutdown checkpoint could not reach a standby either. After the kill, the election proceeds as after a crash. */
+function killBehindBrokenLink(ctx: Context): Ruling | undefined {
+  const { held, mem } = ctx;
+  if (ctx.paused || held === undefined || ctx.obs.postgres.postmaster === undefined) return undefined;
+  const kill = (why: string): Ruling => ({
+    why: `killing PostgreSQL: ${why}`,
+    level: 'WARNING',
+    steps: [{ kind: 'fence', why }],
+    memory: { yielding: { kind: 'link', why, term: held.term }, fencingSinceMs: mem.fencingSinceMs ?? ctx.nowMs },
+    wakeInMs: LIMITS.paceMs,
+  });
+  if (mem.yielding?.kind === 'link' && mem.yielding.term === held.term) return kill(mem.yielding.why);
+  // No successor can be elected without etcd.
+  if (held.failingSinceMs !== undefined) return undefined;
+  const lockout = lastingLockout(ctx);
+  const link = lockout ?? brokenLink(ctx);
+  if (link === undefined) return undefined;
+  const values = { standbys: link.standbys.join(', '), member: link.successor };
+  const problem = REPLICATION_ERRORS[lockout === undefined ? 'primaryLinkBroken' : 'standbysLockedOut'](values);
+  const text = `${ctx.me} is stepping down: ${problem.message}`;
+  return {
+    ...kill('WAL reaches no standby'),
+    events: [{ kind: 'member.unfit', text, level: 'ERROR', problem, evidence: { unfit: 'link', reign: held.term } }],
+  };
+}
+
+/** The server still responds and sends its WAL, so there is time to wait for a standby to receive it. */
+function isReachable({ kind }: Unfit): boolean {
+  return kind === 'readOnly' || kind === 'failing';
+}
+
+function hasAll(ctx: Context, primary: PrimaryStatus): boolean {
+  const names = new Set(ctx.view?.members.map(({ name }) => name));
+  return primary.senders.some(
+    ({ name, flushLsn }) => names.has(name) && flushLsn !== undefined && flushLsn >= primary.flushLsn,
+  );
+}
+
+/** PostgreSQL is certainly stopped, so the other members need not wait for the lease to expire. */
+function yieldKey(ctx: Context): Ruling | undefined {
+  const { held, mem, obs } = ctx;
+  if (ctx.paused || held === undefined || obs.postgres.postmaster !== undefined || obs.job !== undefined)
+    return undefined;
+  const isYielding = mem.yielding?.term === held.term;
+  const blocker = isYielding ? mem.yielding : storageBarsStart(ctx);
+  const it = isYielding ? undefined : unfitLeaderWhileDown(ctx, held);
+  if (blocker === undefined || (!isYielding && it === undefined)) return undefined;
+  return {
+    why: `releasing the leader lock: ${blocker.why}`,
+    level: 'DEBUG',
+    steps: [releaseStep(ctx, held.term, undefined)],
+    memory: { standAsideUntilMs: ctx.nowMs + LIMITS.unfitAsideMs, resignedTerm: held.term },
+    events: [
+      {
+        kind: 'leader.released',
+        text: `${ctx.me} is releasing the leader lock: ${blocker.why}`,
+        level: 'ERROR',
+        evidence: { unfit: blocker.kind, reign: held.term },
+      },
+    ],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+function unfitLeaderWhileDown(ctx: Context, held: HeldLease): UnfitLeader | undefined {
+  const blocker = storageBarsStart(ctx);
+  const other = blocker === undefined ? undefined : betterOff(ctx, blocker)[0]?.name;
+  if (blocker === undefined || other === undefined || ctx.mem.switchover !== undefined || ctx.paused) return undefined;
+  return { held, unfit: blocker, other };
+}
+
+/** A shutdown checkpoint is still possible, so the leader hands over as in a switchover and loses nothing. */
+function handOver(ctx: Context): Ruling | undefined {
+  const it = unfitLeader(ctx);
+  if (it?.unfit.canShutDown !== true || ctx.primary === undefined || ctx.obs.job !== undefined) return undefined;
+  if (ctx.nowMs < ctx.mem.handOverAgainMs || needsRestart(ctx)) return undefined;
+  const streaming = new Set(ctx.primary.senders.filter(({ state }) => state === 'streaming').map(({ name }) => name));
+  const { isMachineFault = false } = it.unfit;
+  const candidate = betterOff(ctx, it.unfit).find(
+    (member) => streaming.has(member.name) && (!isMachineFault || couldCommitWithoutMe(ctx, member)),
+  )?.name;
+  if (candidate === undefined) return undefined;
+  const why = `${it.unfit.why}; ${candidate} ${it.unfit.kind === 'full' ? 'has more free space' : 'is healthier'}`;
+  const switchover: Memory['switchover'] = {
+    term: it.held.term,
+    revision: 0,
+    candidate,
+    shutdownLsn: undefined,
+    stoppedMs: undefined,
+    releasedMs: undefined,
+  };
+  return {
+    why: `switchover to ${candidate}: ${why}`,
+    steps: [stopForCandidate(ctx, candidate, { why })],
+    memory: {
+      switchover,
+      handOverAgainMs: ctx.nowMs + LIMITS.handOverAgainMs,
+      ...(isMachineFault && { machineHandover: { term: it.held.term, sinceMs: ctx.nowMs } }),
+    },
+    events: [unfitEvent(ctx, { ...it, other: candidate })],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** A start would hang on this storage and block all other work. */
+function awaitStorage(ctx: Context): Ruling | undefined {
+  if (ctx.obs.postgres.postmaster !== undefined || ctx.obs.postgres.data.kind === 'empty') return undefined;
+  const blocker = storageBarsStart(ctx);
+  if (blocker === undefined) return undefined;
+  return {
+    ...asError(missingVolumeProblem(ctx) ?? REPLICATION_ERRORS.storageBlocksStart({ detail: blocker.why })),
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
+}
+
+export const HEALTH_RULES: readonly Rule[] = [
+  { id: 'H10', title: 'kill processes that outlived the postmaster', match: killLeftovers },
+];
+
+export const UNFIT_RULES: readonly Rule[] = [
+  {
+    id: 'H20',
+    title: 'kill an unfit primary when a healthier member can take over',
+    match: (ctx) => killUnfit(ctx) ?? killBehindBrokenLink(ctx),
+  },
+  { id: 'H30', title: 'release the leader lock of a stopped, unfit primary', match: yieldKey },
+  { id: 'H40', title: 'switch over from a primary whose disk is full or whose new sessions fail', match: handOver },
+];
+
+export const STORAGE_RULES: readonly Rule[] = [
+  { id: 'H50', title: 'do not start PostgreSQL on storage that is missing or accepts no writes', match: awaitStorage },
+];

@@ -1,0 +1,44 @@
+// Recovery creates the files that it does not find, so it must not run while a tablespace or the WAL directory is missing.
+import { jobHas } from '../../../model/job-kinds.ts';
+import { type Context, type Rule, type Ruling, startJob } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { asError } from '../../context/ruling.ts';
+import { type LaterRules, nextJob } from '../../next-job.ts';
+import { mayRefillVolumes, missingVolumeProblem } from '../../questions/server/own-fitness.ts';
+
+/** Holds back only jobs, so that the member still releases the leader lock and withdraws its vote. */
+function awaitVolumes(ctx: Context, laterRules: LaterRules): Ruling | undefined {
+  const { postmaster, fitness } = ctx.obs.postgres;
+  if (postmaster !== undefined || fitness === undefined) return undefined;
+  const problem = missingVolumeProblem(ctx);
+  const job = problem !== undefined || fitness.isCheckingVolumes ? nextJob(ctx, laterRules) : undefined;
+  if (job === undefined) return undefined;
+  const wakeInMs = LIMITS.primaryQuietMs;
+  if (problem === undefined) return { why: 'checking the tablespaces and the WAL directory', level: 'DEBUG', wakeInMs };
+  const held = { ...asError(problem), wakeInMs };
+  if (!mayRefillVolumes(ctx) || jobHas(job, 'startsServer')) return held;
+  // A reinitialization skips a crash recovery that has failed.
+  const isRecovery = job.kind === 'recoverCrash' || job.kind === 'checkWal';
+  return isRecovery ? { ...held, memory: { crashRecoveryFailure: { problem, tries: 1 } } } : undefined;
+}
+
+/** An immediate stop makes no restartpoint, so what was replayed since the last one is replayed again onto the real volume. */
+function stopStandby(ctx: Context): Ruling | undefined {
+  if (ctx.standby === undefined || ctx.paused || ctx.mayWrite || ctx.obs.job !== undefined) return undefined;
+  const problem = missingVolumeProblem(ctx);
+  if (problem === undefined) return undefined;
+  const job = { kind: 'stop', mode: 'immediate', checkpointFirst: false, why: problem.message } as const;
+  return { ...asError(problem), steps: [startJob(ctx, job, LIMITS.stopMs)] };
+}
+
+/** `rulesAfter` returns the rules that rank below the given one. */
+export function volumeRules(rulesAfter: (id: Rule['id']) => readonly Rule[]): readonly Rule[] {
+  return [
+    { id: 'H45', title: 'stop a standby that has lost a volume', match: stopStandby },
+    {
+      id: 'H47',
+      title: 'leave the data alone while a tablespace or the WAL directory is missing',
+      match: (ctx) => awaitVolumes(ctx, () => rulesAfter('H47')),
+    },
+  ];
+}

@@ -1,0 +1,223 @@
+// A member whose WAL is in doubt completes it from the others before it votes (docs/adr/0040-elections-count-readable-wal.md).
+import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
+import { containsName, currentVotes, unionOf } from '../../../election/union.ts';
+import type { ClusterView } from '../../../model/cluster.ts';
+import type { FollowTarget } from '../../../model/job.ts';
+import { comparePositions, positionToText, type WalPosition } from '../../../model/lsn.ts';
+import type { WalFetch } from '../../../model/memory/wal.ts';
+import { sameUpstream } from '../../../topology/upstream.ts';
+import { isVoter } from '../../actions/healing.ts';
+import { type Context, followTarget, type Rule, type Ruling, settingsWith, startJob } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { asError } from '../../context/ruling.ts';
+import { positionOf, vacant, type Vacant } from '../../questions/election/vacant.ts';
+import { awaitedMembers, sourcesBeyond, type WalSource } from '../../questions/wal/wal-sources.ts';
+import {
+  forcedCandidate,
+  isInDoubt,
+  isKeptAhead,
+  isWalUnreadable,
+  lossWaitMs,
+  shortfallOf,
+} from '../../questions/wal/wal-state.ts';
+import { mayStream } from '../server/down.ts';
+import { lossProblem } from './lost-wal.ts';
+
+function doubted(ctx: Context): Vacant | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || ctx.paused || forcedCandidate(it.view) === ctx.me) return undefined;
+  return it.standby.replayedAll && isInDoubt(ctx, it.view, it.standby) ? it : undefined;
+}
+
+function hasVoted({ me }: Context, { view }: Vacant): boolean {
+  return currentVotes(view).some(({ name }) => name === me);
+}
+
+/** Sources that failed are tried again after a while. */
+function fetchOf({ mem: { walFetch }, nowMs }: Context, { view }: Vacant): WalFetch {
+  const term = view.term.revision;
+  const isCurrent =
+    walFetch?.term === term && (walFetch.source !== undefined || nowMs - walFetch.sinceMs < LIMITS.holdOffMaxMs);
+  return isCurrent ? walFetch : { term, source: undefined, sinceMs: nowMs, failed: [] };
+}
+
+function bestSource(ctx: Context, it: Vacant): WalSource | undefined {
+  const { failed } = fetchOf(ctx, it);
+  return sourcesBeyond(ctx, it, positionOf(it.standby)).find(
+    ({ name }) => !failed.includes(name) && followTarget(ctx, name) !== undefined,
+  );
+}
+
+function waitAfterLoss(ctx: Context): Ruling | undefined {
+  const { walLoss } = ctx.mem;
+  if (walLoss === undefined || lossWaitMs(ctx) === 0) return undefined;
+  return { ...asError(lossProblem(walLoss)), wakeInMs: LIMITS.primaryQuietMs };
+}
+
+/** A standby passes on no confirmations, so streaming from one cannot acknowledge a commit of the old primary. */
+function fetchWal(ctx: Context): Ruling | undefined {
+  const it = doubted(ctx);
+  // While the leader key exists, arriving WAL would count as a sign of the leader's life.
+  if (it === undefined || it.suspicion !== undefined || waitAfterLoss(ctx) !== undefined) return undefined;
+  if (hasVoted(ctx, it) && shortfallOf(ctx, it.view, it.standby) === undefined) return undefined;
+  const source = bestSource(ctx, it);
+  return source && (giveUpSource(ctx, fetchOf(ctx, it), source) ?? streamFrom(ctx, it, source));
+}
+
+function giveUpSource({ mem, nowMs }: Context, fetch: WalFetch, { name }: WalSource): Ruling | undefined {
+  const movedMs = Math.max(fetch.sinceMs, mem.progress?.atMs ?? 0);
+  if (fetch.source !== name || nowMs - movedMs < LIMITS.fetchStalledMs) return undefined;
+  const walFetch = { ...fetch, source: undefined, sinceMs: nowMs, failed: [...fetch.failed, name] };
+  return {
+    why: `could not fetch WAL from ${name}; see the PostgreSQL log`,
+    level: 'WARNING',
+    memory: { walFetch },
+    wakeInMs: 0,
+  };
+}
+
+function streamFrom(ctx: Context, it: Vacant, { name, position }: WalSource): Ruling {
+  const fetch = fetchOf(ctx, it);
+  const target = followTarget(ctx, name);
+  const isChosen = fetch.source === name;
+  const isWaiting = isChosen && (sameUpstream(it.standby.upstream, target?.upstream) || ctx.nowMs < ctx.mem.holdOffMs);
+  const follow = target && { ...target, slot: undefined };
+  return {
+    why: `leader election: fetching WAL up to ${positionToText(position)} from ${name} before voting`,
+    steps: isWaiting
+      ? []
+      : [startJob(ctx, { kind: 'follow', follow, settings: settingsWith(ctx, undefined) }, LIMITS.followMs)],
+    memory: isChosen ? {} : { walFetch: { ...fetch, source: name, sinceMs: ctx.nowMs } },
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** PostgreSQL requests WAL again only after a restart. That also hides the damage, so a source must have all of it. */
+function restartToFetch(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || ctx.paused || ctx.leader !== undefined || !isVoter(ctx) || !isWalUnreadable(ctx))
+    return undefined;
+  const { timeline, replayedLsn } = it.standby;
+  if (
+    it.waitedMs < LIMITS.rivalWaitMs ||
+    ctx.mem.refetchedLsn === replayedLsn ||
+    forcedCandidate(it.view) !== undefined
+  )
+    return undefined;
+  const [source] = sourcesBeyond(ctx, it, { timeline, lsn: replayedLsn });
+  if (source === undefined || comparePositions(source.position, positionOf(it.standby)) < 0) return undefined;
+  const why = `restarting PostgreSQL to fetch damaged WAL again from ${source.name}`;
+  return {
+    why,
+    level: 'WARNING',
+    steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)],
+    memory: { refetchedLsn: replayedLsn },
+  };
+}
+
+/** The last restartpoint of a standby that has been starting for long. */
+function slowStartAt({ obs, mem, nowMs, mayWrite }: Context): WalPosition | undefined {
+  const { data, starting } = obs.postgres;
+  if (!starting || mayWrite || data.kind !== 'cluster' || data.control.state !== 'in archive recovery')
+    return undefined;
+  if (nowMs - (mem.startingSinceMs ?? nowMs) < LIMITS.startAloneMs || (mem.crashedWal ?? mem.walLoss) !== undefined)
+    return undefined;
+  return { timeline: data.control.checkpointTimeline, lsn: data.control.checkpointLsn };
+}
+
+function sourceForStart(ctx: Context, view: ClusterView): FollowTarget | undefined {
+  const own = slowStartAt(ctx);
+  if (own === undefined || ctx.paused || ctx.config.standbyCluster !== undefined || isKeptAhead(ctx)) return undefined;
+  const [source] = isVoter(ctx) && mayStream(ctx) ? sourcesBeyond(ctx, { view, waitedMs: Infinity }, own) : [];
+  const target = source && followTarget(ctx, source.name);
+  return target && { ...target, slot: undefined };
+}
+
+/**
+ * With damage before its minimum recovery point, a standby accepts no connections until it has that WAL again. The server keeps
+ * running, so a replay that is merely long loses no time.
+ */
+function fetchToStart(ctx: Context): Ruling | undefined {
+  const {
+    view,
+    mem,
+    obs: { job },
+  } = ctx;
+  if (view === undefined || view.leader !== undefined) return undefined;
+  const follow = sourceForStart(ctx, view);
+  const term = view.term.revision;
+  if (follow === undefined || (mem.walFetch?.term === term && mem.walFetch.source === follow.member)) return undefined;
+  const why = `PostgreSQL is still starting; letting it fetch missing WAL from ${follow.member}`;
+  if (job !== undefined)
+    return job.job.kind === 'startStandby' && !job.cancelled ? { why, steps: [{ kind: 'cancelJob', why }] } : undefined;
+  return {
+    why,
+    steps: [
+      startJob(
+        ctx,
+        { kind: 'follow', follow, settings: settingsWith(ctx, undefined), isStarting: true },
+        LIMITS.followMs,
+      ),
+    ],
+    memory: { startTries: 0, walFetch: { term, source: follow.member, sinceMs: ctx.nowMs, failed: [] } },
+  };
+}
+
+function waitWhileShort(ctx: Context, { view, standby }: Vacant): Ruling | undefined {
+  const needed = shortfallOf(ctx, view, standby);
+  if (needed === undefined) return undefined;
+  const values = { end: positionToText(positionOf(standby)), needed: positionToText(needed) };
+  return { ...asError(REPLICATION_ERRORS.confirmedWalMissing(values)), wakeInMs: LIMITS.nudgeMs };
+}
+
+function waitForPositions(ctx: Context, it: Vacant): Ruling | undefined {
+  const source = bestSource(ctx, it);
+  const names = source === undefined ? awaitedMembers(ctx, it) : [source.name];
+  if (names.length === 0) return undefined;
+  return {
+    why: `leader election: PostgreSQL was restarted; waiting to compare its WAL with ${names.join(', ')}`,
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** A vote below what this member has confirmed would let a candidate without those commits win. */
+function withholdVote(ctx: Context): Ruling | undefined {
+  const it = doubted(ctx);
+  if (it === undefined || forcedCandidate(it.view) !== undefined) return undefined;
+  const waiting = waitAfterLoss(ctx) ?? (hasVoted(ctx, it) ? undefined : waitForPositions(ctx, it));
+  if (waiting !== undefined) return waiting;
+  // A member that has the missing WAL and could not send it may need this vote to win.
+  const needed = shortfallOf(ctx, it.view, it.standby);
+  const isCovered =
+    needed !== undefined &&
+    currentVotes(it.view).some(
+      ({ name, position }) =>
+        name !== ctx.me && containsName(unionOf(it.view), name) && comparePositions(position, needed) >= 0,
+    );
+  return isCovered ? undefined : waitWhileShort(ctx, it);
+}
+
+function stayReplica(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || forcedCandidate(it.view) === ctx.me) return undefined;
+  if (isKeptAhead(ctx)) return asError(REPLICATION_ERRORS.aheadOfPrimary({ member: ctx.me }));
+  return waitAfterLoss(ctx) ?? waitWhileShort(ctx, it) ?? yieldToReadable(ctx, it);
+}
+
+/** Without synchronous replication a member with unreadable WAL may lead, but one that can read more goes first. */
+function yieldToReadable(ctx: Context, it: Vacant): Ruling | undefined {
+  const { hasUnreadableWal, timeline, replayedLsn } = it.standby;
+  if (hasUnreadableWal !== true || it.waitedMs >= LIMITS.unfitAsideMs) return undefined;
+  const [source] = sourcesBeyond(ctx, it, { timeline, lsn: replayedLsn });
+  return (
+    source && { why: `leaving the leader lock to ${source.name}, which can read more WAL`, wakeInMs: LIMITS.paceMs }
+  );
+}
+
+export const DOUBT_RULES: readonly Rule[] = [
+  { id: 'K05', title: 'let a voter that cannot finish starting fetch WAL from another standby', match: fetchToStart },
+  { id: 'V09', title: 'fetch WAL from another standby before voting', match: fetchWal },
+  { id: 'V22', title: 'restart a voter with damaged WAL if another standby has that WAL', match: restartToFetch },
+  { id: 'V26', title: 'do not vote while the WAL is in doubt', match: withholdVote },
+  { id: 'V62', title: 'stay a replica: WAL is known to be missing', match: stayReplica },
+];

@@ -1,0 +1,172 @@
+// A primary that went backwards does not lead (docs/adr/0039-check-wal-before-recovery.md).
+import type { Problem } from '../../../../errors/problem.ts';
+import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
+import { probedPosition } from '../../../election/contenders.ts';
+import { jobHas } from '../../../model/job-kinds.ts';
+import type { Job } from '../../../model/job.ts';
+import { lsnToText, positionToText } from '../../../model/lsn.ts';
+import { hasWalCheckFailed, type WalLoss } from '../../../model/memory/wal.ts';
+import type { PeerAnswer } from '../../../model/observation.ts';
+import { isCrashedPrimary } from '../../../recovery/divergence.ts';
+import { healing, isVoter } from '../../actions/healing.ts';
+import { leaveSyncForRepair } from '../../actions/leave-sync.ts';
+import { releaseStep } from '../../actions/release.ts';
+import { type Context, controlOf, type Rule, type Ruling, settingsWith, startJob } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { asDebug, asError } from '../../context/ruling.ts';
+import { type LaterRules, nextJob } from '../../next-job.ts';
+import { lostFilesProblem } from '../../questions/server/own-fitness.ts';
+import { forcedCandidate, isKeptAhead, leadsWithoutDatabase, lossWaitMs } from '../../questions/wal/wal-state.ts';
+import { withdraw } from '../replica/follow.ts';
+import { handOverUnchecked, synchronousVoters } from './unchecked-wal.ts';
+
+function recovers(job: Job | undefined): boolean {
+  return job?.kind === 'recoverCrash' || jobHas(job, 'startsServer');
+}
+
+function isDownAfterCrash(ctx: Context): boolean {
+  if (ctx.paused || ctx.config.standbyCluster !== undefined || ctx.mem.crashRecovered) return false;
+  return controlOf(ctx) !== undefined && isCrashedPrimary(ctx.obs.postgres.data);
+}
+
+/** Runs only in place of a recovery, so it delays no handover. */
+function checkWal(ctx: Context, laterRules: LaterRules): Ruling | undefined {
+  if (ctx.mem.isWalChecked || !isDownAfterCrash(ctx) || !recovers(nextJob(ctx, laterRules))) return undefined;
+  return {
+    why: 'PostgreSQL was not shut down cleanly; checking its WAL before recovery',
+    steps: [startJob(ctx, { kind: 'checkWal' }, LIMITS.checkWalMs)],
+    probe: ctx.mem.lastStandbys,
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/**
+ * An agent answers from its last observation. One that still shows streaming can predate the crash, and so can a failed request,
+ * which has no time.
+ */
+function hasFinalPosition(answer: PeerAnswer | undefined, goneMs: number): boolean {
+  if (answer?.kind !== 'seen' || answer.atMs < goneMs) return false;
+  return answer.value.replicationState !== 'streaming' && probedPosition(answer.value) !== undefined;
+}
+
+/** Standbys may have WAL that was flushed after this agent last queried the primary. Without a check, K55 needs them. */
+function standbysToCompare(ctx: Context): readonly string[] {
+  if (hasWalCheckFailed(ctx.mem)) return synchronousVoters(ctx);
+  return ctx.mem.crashedWal === undefined ? [] : ctx.mem.lastStandbys;
+}
+
+function askStandbys(ctx: Context, laterRules: LaterRules): Ruling | undefined {
+  const { goneMs = -Infinity } = ctx.mem;
+  // Answers from before a long check have expired.
+  const sinceMs = Math.max(goneMs, ctx.mem.walCheckedMs);
+  if (ctx.nowMs - sinceMs >= LIMITS.crashAnswerMs) return undefined;
+  const members = ctx.view?.members ?? ctx.mem.voters.members;
+  const awaited = standbysToCompare(ctx).filter(
+    (name) => !hasFinalPosition(ctx.obs.peers.get(name), goneMs) && members.some((member) => member.name === name),
+  );
+  if (awaited.length === 0 || !jobHas(nextJob(ctx, laterRules), 'opensForWrites')) return undefined;
+  return {
+    why: `comparing the WAL with ${awaited.join(', ')} before recovery`,
+    level: 'DEBUG',
+    // Every answer wakes the loop, so the requests need a pace of their own.
+    probe: ctx.nowMs - ctx.mem.probedMs >= LIMITS.paceMs ? awaited : [],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+export function lossProblem({ end, flushed }: WalLoss): Problem {
+  return REPLICATION_ERRORS.primaryLostWal({ end: lsnToText(end.lsn), flushed: positionToText(flushed) });
+}
+
+/** Recovery in place would write different WAL at positions that the standbys already have. */
+function resign(ctx: Context): Ruling | undefined {
+  const { held, mem } = ctx;
+  if (mem.walLoss === undefined || held === undefined || mem.servingTerm !== held.term) return undefined;
+  if (controlOf(ctx) === undefined || ctx.view === undefined) return undefined;
+  const problem = lossProblem(mem.walLoss);
+  const text = `${ctx.me} is releasing the leader lock: ${problem.message}`;
+  return {
+    ...asDebug(problem),
+    steps: [releaseStep(ctx, held.term, undefined)],
+    memory: { resignedTerm: held.term, switchover: undefined },
+    events: [{ kind: 'leader.released', text, level: 'ERROR', problem, evidence: { reign: held.term } }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** Why the data must not be started: it lacks WAL or files that it once had. */
+function dataLoss(ctx: Context): Problem | undefined {
+  if (ctx.mem.walLoss !== undefined) return lossProblem(ctx.mem.walLoss);
+  return controlOf(ctx) && lostFilesProblem(ctx);
+}
+
+/** Its pages may be newer than its WAL. pg_rewind finds changed pages only through the WAL, so it would miss them. */
+function replaceData(ctx: Context): Ruling | undefined {
+  const { mem, leader, me, paused } = ctx;
+  const problem = dataLoss(ctx);
+  if (problem === undefined || mem.reclone !== undefined || paused) return undefined;
+  if (leader === undefined || leader.name === me) return undefined;
+  const files = mem.walLoss === undefined && ({ isForLostFiles: true } as const);
+  const reclone = { cause: 'broken', why: problem.message, fromLeader: false, ...files } as const;
+  return { ...asError(problem), memory: { reclone, recorded: undefined }, wakeInMs: 0 };
+}
+
+/** While the server stays down, pg_control lets a restarted agent find the same proof. A manual failover may need its vote. */
+function stayDown(ctx: Context, laterRules: LaterRules): Ruling | undefined {
+  const { held, view } = ctx;
+  const problem = dataLoss(ctx);
+  if (problem === undefined || controlOf(ctx) === undefined || leadsWithoutDatabase(ctx)) return undefined;
+  const job = nextJob(ctx, laterRules);
+  if (!recovers(job)) return undefined;
+  // A start would end the record of lost files, and that member's vote says nothing.
+  const isForced =
+    ctx.mem.walLoss === undefined ? forcedCandidate(view) === ctx.me : forcedCandidate(view) !== undefined;
+  const isWaitOver = held !== undefined || isForced || lossWaitMs(ctx) === 0;
+  if (isWaitOver && job?.kind === 'startStandby' && job.follow === undefined) return undefined;
+  return { ...asError(problem), wakeInMs: LIMITS.primaryQuietMs };
+}
+
+/**
+ * The primary's new WAL may already have overwritten the local files, so even a start without an upstream could replay it.
+ * A running server stays up, so that its rows can be copied.
+ */
+function keepAhead(ctx: Context): Ruling | undefined {
+  if (!isKeptAhead(ctx) || ctx.paused || ctx.mayWrite || ctx.held !== undefined) return undefined;
+  if (ctx.leader === undefined && forcedCandidate(ctx.view) !== undefined && ctx.standby !== undefined)
+    return undefined;
+  // A member with a vote gives no failsafe grants.
+  return withdraw(ctx) ?? keptAhead(ctx);
+}
+
+function keptAhead(ctx: Context): Ruling {
+  const problem = REPLICATION_ERRORS.aheadOfPrimary({ member: ctx.me });
+  const ruling = { ...asError(problem), wakeInMs: LIMITS.primaryQuietMs };
+  const request = ctx.obs.requests.find(({ kind }) => kind === 'restart');
+  if (request !== undefined)
+    return { ...ruling, steps: [{ kind: 'answer', requestId: request.id, ok: false, text: problem.message }] };
+  if (ctx.standby?.upstream !== undefined && ctx.nowMs >= ctx.mem.holdOffMs)
+    return {
+      ...ruling,
+      steps: [startJob(ctx, { kind: 'cutOff', settings: settingsWith(ctx, undefined) }, LIMITS.cutOffMs)],
+    };
+  if (isVoter(ctx)) return { ...leaveSyncForRepair(ctx, problem.message), ...ruling };
+  return { ...ruling, ...healing(ctx, 'stream', 1, problem) };
+}
+
+/** `rulesAfter` returns the rules that rank below the given one. */
+export function lostWalRules(rulesAfter: (id: Rule['id']) => readonly Rule[]): readonly Rule[] {
+  const later = (): readonly Rule[] => rulesAfter('K60');
+  return [
+    { id: 'K10', title: 'keep the data of a standby that is ahead of its primary', match: keepAhead },
+    { id: 'K20', title: 'release the leader lock of a primary that lost WAL', match: resign },
+    { id: 'K30', title: 'reinitialize a member that lost WAL or files', match: replaceData },
+    { id: 'K40', title: 'do not start a member that lost WAL or files', match: (ctx) => stayDown(ctx, later) },
+    { id: 'K50', title: "check a crashed primary's WAL before recovery", match: (ctx) => checkWal(ctx, later) },
+    { id: 'K55', title: 'hand over to a synchronous standby if the WAL cannot be checked', match: handOverUnchecked },
+    {
+      id: 'K60',
+      title: 'compare the WAL with the standbys before restarting as primary',
+      match: (ctx) => askStandbys(ctx, later),
+    },
+  ];
+}
