@@ -2,7 +2,7 @@
 // It only reads the HA loop's snapshots. The loop never waits for it, and proceeds whether or not the record can be written.
 import { OperationConflict, type OperationRequest, type RunningOperation } from '../client/record/operation.ts';
 import { Operations } from '../client/record/operations.ts';
-import { scheduledMs } from '../core/decide/questions/switchover/due.ts';
+import { scheduledMs } from '../core/model/timestamp.ts';
 import type { ClusterView, FailoverRequest } from '../core/model/cluster.ts';
 import { holdFor } from '../core/operations/holds.ts';
 import {

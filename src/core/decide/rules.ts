@@ -1,7 +1,7 @@
 // Collects the rule definitions. Their priority is in rule-order.ts; the order here has no effect.
-import type { Context, Rule } from './context/context.ts';
+import type { Context } from './context/context.ts';
 import { LIMITS } from './context/limits.ts';
-import { handoverRules } from './failover/rules-handover.ts';
+import type { Rule } from './context/ruling.ts';
 import { BOOTSTRAP_RULES } from './rules/bootstrap/bootstrap.ts';
 import { COPY_CLUSTER_RULES } from './rules/bootstrap/copy-cluster.ts';
 import { EXISTING_SLOT_RULES } from './rules/bootstrap/existing-slots.ts';
@@ -9,7 +9,7 @@ import { LOGIN_RULES, IDENTITY_RULES } from './rules/bootstrap/identity.ts';
 import { CONVERSION_RULES } from './rules/bootstrap/running-server.ts';
 import { BACKOFF_RULES, NEVER_LEAD_RULES, OUTAGE_RULES, RACE_RULES } from './rules/election/count.ts';
 import { SPARE_REPLICA_RULES } from './rules/election/spare-replicas.ts';
-import { VACANT_RULES } from './rules/election/vote.ts';
+import { handoverRules, VACANT_RULES } from './rules/election/vote.ts';
 import { ADOPTED_RULES } from './rules/leader/adopted.ts';
 import { COLLATION_GATE_RULES } from './rules/leader/collation-gate.ts';
 import { LEADING_RULES } from './rules/leader/leading.ts';

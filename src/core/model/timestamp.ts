@@ -1,3 +1,5 @@
+import type { FailoverRequest } from './cluster.ts';
+
 const PATTERN =
   /^(\d{4})-(\d{2})-(\d{2})[T ](\d{2}):(\d{2})(?::(\d{2})(?:\.(\d{1,9}))?)?\s*(Z|[+-]\d{2}(?::?\d{2})?)$/i;
 
@@ -32,4 +34,9 @@ export function epochMsOf(text: string): number | undefined {
   if (m < 1 || m > 12 || d < 1 || d > daysIn(Number(year), m) || h > 23 || min > 59 || s > 60) return undefined;
   const minutes = daysTo(Number(year), m, d) * 1440 + h * 60 + min - offsetMinutes(zone);
   return minutes * 60_000 + s * 1000 + Math.floor(Number(`0.${fraction}`) * 1000);
+}
+
+/** In milliseconds since the epoch. Undefined if the request is immediate or its time is invalid. */
+export function scheduledMs({ scheduledAt }: FailoverRequest): number | undefined {
+  return scheduledAt === undefined ? undefined : epochMsOf(scheduledAt);
 }

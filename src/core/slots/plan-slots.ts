@@ -1,7 +1,7 @@
 import { isTableSyncSlot, type LogicalSlot, type LogicalSlotWork } from '../model/logical-slot.ts';
 import type { Slot } from '../model/local-postgres.ts';
 import { type Lsn } from '../model/lsn.ts';
-import type { Step } from '../model/plan.ts';
+import type { Step, StepKind } from '../model/plan.ts';
 import type { SlotMatcher } from '../settings/slot-settings.ts';
 import type { WantedSlot, WantedSlots } from './wanted-slots.ts';
 
@@ -32,6 +32,13 @@ export interface SlotPlan {
   /** A description for the log; empty if slots are only advanced. */
   readonly why: string;
 }
+
+const SLOT_STEPS: ReadonlySet<StepKind | undefined> = new Set<StepKind>([
+  'createSlot',
+  'dropSlot',
+  'advanceSlots',
+  'tendLogicalSlots',
+]);
 
 /** The steps that turn the actual slots into the wanted ones; undefined if they already match. */
 export function planSlots(input: SlotInput): SlotPlan | undefined {
@@ -190,4 +197,9 @@ export function slotsToCopy(input: SlotInput): readonly WantedSlot[] {
     if (found?.isFailover === true) return false;
     return found === undefined || found.isLost === true || input.broken[slot.name] !== undefined;
   });
+}
+
+/** Slot steps come last in every plan, so a failed one has not blocked any other step. */
+export function isSlotStep(kind: StepKind | undefined): boolean {
+  return SLOT_STEPS.has(kind);
 }

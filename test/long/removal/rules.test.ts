@@ -3,7 +3,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, TestRunner } from 'vitest';
-import type { Rule } from '../../../src/core/decide/context/context.ts';
+import type { Rule } from '../../../src/core/decide/context/ruling.ts';
 import { FALLBACK, RULES } from '../../../src/core/decide/rules.ts';
 
 const CORE_TESTS = join(import.meta.dirname, '../../unit/core');

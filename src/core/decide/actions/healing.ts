@@ -1,23 +1,8 @@
 import type { Problem } from '../../../errors/problem.ts';
-import { unionOf } from '../../election/union.ts';
-import type { Healing, Recorded, RepairStage } from '../../model/healing.ts';
+import type { Healing, RepairStage } from '../../model/healing.ts';
 import type { Memory } from '../../model/memory.ts';
-import type { Context, EventDraft } from '../context/context.ts';
-import { withHint } from '../context/ruling.ts';
-import { remoteToFollow } from '../context/standby-cluster.ts';
-
-/** An election may rely on this member's data, so the data is kept until the leader has removed the member from /sync. */
-export function isVoter(ctx: Context): boolean {
-  const union = ctx.view === undefined ? [] : unionOf(ctx.view);
-  return union.some((name) => name.toLowerCase() === ctx.me.toLowerCase());
-}
-
-/** The divergence record, if it was made against the current upstream. */
-export function recordedHere(ctx: Context): Recorded | undefined {
-  const { recorded } = ctx.mem;
-  const source = remoteToFollow(ctx)?.member ?? ctx.leader?.name;
-  return recorded?.leader === source ? recorded : undefined;
-}
+import type { Context } from '../context/context.ts';
+import { type EventDraft, withHint } from '../context/ruling.ts';
 
 interface RepairReport {
   readonly memory: Pick<Memory, 'healing'>;

@@ -1,24 +1,16 @@
-import type { Member, MemberData } from '../../model/cluster.ts';
+import type { Member } from '../../model/cluster.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { Step } from '../../model/plan.ts';
-import { isOverwritten } from '../../model/restore.ts';
 import { isNeverSync } from '../../model/sync-tags.ts';
 import { isSameName } from '../../sync/sync-names.ts';
-import { tagsInEffect } from '../../topology/detour.ts';
-import { type Context, leaderServes, memberOf, type Ruling } from '../context/context.ts';
+import { type Context, leaderServes, memberOf } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
+import type { Ruling } from '../context/ruling.ts';
+import { isLeavingSync, isVoterOfLeader } from '../questions/members/sync-standbys.ts';
 import { healing } from './healing.ts';
 
 /** How long a synchronous standby puts off a planned stop for a replica that is not streaming yet. */
 const SPARE_WAIT_MS = 5_000;
-
-/** /sync lists this member under the current leader. */
-export function isVoterOfLeader(ctx: Context): boolean {
-  const { leader, view } = ctx;
-  if (leader === undefined || view === undefined || leader.name === ctx.me || ctx.held !== undefined) return false;
-  const sync = view.sync.value;
-  return sync.leader === leader.name && sync.voters.some((name) => isSameName(name, ctx.me));
-}
 
 /** Memory that asks the leader to remove this member from /sync. The request lapses unless it is renewed. */
 function askToLeaveSync(ctx: Context): Pick<Memory, 'syncWatch'> {
@@ -117,29 +109,8 @@ function removeSelfFromSync(ctx: Context): readonly Step[] {
   return [{ kind: 'writeSync', leader: leader.name, term: leader.term, revision, value: { ...value, ...rest } }];
 }
 
-/** Whether a member's key shows `leaveSyncForRepair`, or Patroni's clone, as opposed to a planned stop or a nosync tag. */
-export function isReplacingData({ data }: Member): boolean {
-  if (data.kornak === undefined) return data.state === 'creating replica';
-  return isNeverSync(data.tags) && (data.kornak.healing !== undefined || data.role === 'uninitialized');
-}
-
 /** The most that `leaveSyncFirst` can have delayed a stop; 0 if it is not delaying one. */
 export function leavingDelayMs(ctx: Context): number {
   const isDelaying = isLeavingSync(ctx) || ctx.mem.syncWatch.spareAwaitedMs !== undefined;
   return isDelaying ? SPARE_WAIT_MS + LIMITS.leaveSyncLoops * ctx.config.loopWaitMs : 0;
-}
-
-function isLeavingSync({ mem, nowMs }: Context): boolean {
-  const { leaving } = mem.syncWatch;
-  return leaving !== undefined && nowMs - leaving.atMs < LIMITS.leavingMs;
-}
-
-/** The tags to publish. A member that is leaving /sync publishes `nosync`. */
-export function withLeaving(ctx: Context): Pick<MemberData, 'tags'> {
-  const tags = tagsInEffect(ctx.obs.self.tags, ctx.mem.detour);
-  // Without data it needs no WAL, and `nostream` makes the others drop its slot.
-  if (isOverwritten(ctx) && ctx.obs.postgres.data.kind !== 'cluster')
-    return { tags: { ...tags, nosync: true, sync_priority: 0, nostream: true } };
-  if (isLeavingSync(ctx) || isOverwritten(ctx)) return { tags: { ...tags, nosync: true, sync_priority: 0 } };
-  return Object.keys(tags).length > 0 ? { tags } : {};
 }

@@ -1,6 +1,7 @@
 import type { StandbyStatus } from '../../model/local-postgres.ts';
-import type { Context, Ruling } from '../context/context.ts';
+import type { Context } from '../context/context.ts';
 import { holdOffMs, LIMITS } from '../context/limits.ts';
+import type { Ruling } from '../context/ruling.ts';
 
 /**
  * Before PostgreSQL 14, a standby with insufficient settings shuts down instead of pausing, so only an operator pauses

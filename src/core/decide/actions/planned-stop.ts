@@ -1,8 +1,9 @@
 // Time limits for a planned stop. Killing a server in its shutdown checkpoint costs more recovery time than it saves.
 import type { AwaitedStandbys, Job, StopPatience } from '../../model/job.ts';
 import type { Step } from '../../model/plan.ts';
-import { type Context, startJob } from '../context/context.ts';
+import type { Context } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
+import { startJob } from '../context/ruling.ts';
 
 type Stop = Extract<Job, { kind: 'stop' }>;
 

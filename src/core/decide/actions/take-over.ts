@@ -1,9 +1,16 @@
+import { bytesBehind } from '../../election/remembered.ts';
 import { containsName, unionOf } from '../../election/union.ts';
 import type { ClusterView, Vote, SyncState } from '../../model/cluster.ts';
+import { positionToText } from '../../model/lsn.ts';
 import type { TakeOver } from '../../model/plan.ts';
 import { failoverPriority } from '../../model/tags.ts';
+import { sizeText } from '../../model/units.ts';
+import { parseSyncNames } from '../../sync/sync-names.ts';
 import type { Context } from '../context/context.ts';
-import { positionOf } from '../questions/election/vacant.ts';
+import { LIMITS } from '../context/limits.ts';
+import type { Ruling } from '../context/ruling.ts';
+import { nextTimeline } from '../questions/election/may-win.ts';
+import { formerLeader, positionOf, type Vacant } from '../questions/election/vacant.ts';
 import { wantedLeaseMs } from '../questions/lease/lease-length.ts';
 import { evidenceCarriedOver, evidenceOfWinner } from '../questions/wal/record-evidence.ts';
 
@@ -20,15 +27,6 @@ function syncOfNewTerm(view: ClusterView, me: string): SyncState | undefined {
 /** A term in a standby cluster reserves no timeline, because it ends before any member is promoted (rule C25). */
 function willPromote({ config, mayWrite }: Context): boolean {
   return config.standbyCluster === undefined || mayWrite;
-}
-
-/** A timeline number above every one that a member has used, reserved or published. */
-export function nextTimeline(ctx: Context, view: ClusterView): number {
-  const published = view.members.map((member) => member.data.timeline ?? 0);
-  const voted = view.votes.map((vote) => vote.position.timeline);
-  const history = (view.history.value ?? []).map((entry) => entry.timeline + 1);
-  const own = ctx.standby?.timeline ?? 0;
-  return Math.max(view.term.value?.timeline ?? 0, own, ...published, ...voted, ...history) + 1;
 }
 
 /** Re-creates this member's leader key while PostgreSQL keeps running, with the same timeline and the same /sync. */
@@ -71,4 +69,48 @@ export function takeOverOf(ctx: Context, view: ClusterView, counted: readonly Vo
     // The leader of a standby cluster accepts no writes, so it needs no guard.
     unguarded: !willPromote(ctx),
   };
+}
+
+export function acquireAsWinner(
+  ctx: Context,
+  it: Vacant,
+  { counted, why }: { readonly counted: readonly Vote[]; readonly why: string },
+): Ruling {
+  const takeOver = { ...takeOverOf(ctx, it.view, counted), revokes: it.suspicion?.term };
+  const from = it.suspicion === undefined ? '' : ` from ${it.suspicion.leader}`;
+  const behind = bytesBehind(it.view, positionOf(it.standby));
+  const loss = behind > 0n ? `; ${sizeText(behind)} behind the leader's last known position` : '';
+  return {
+    why: `acquiring the leader lock${from}: ${why}`,
+    level: 'DEBUG',
+    steps: [{ kind: 'takeKey', takeOver }],
+    events: [
+      {
+        kind: 'leader.acquired',
+        text: `${ctx.me} is acquiring the leader lock${from}: ${why}${loss}`,
+        evidence: {
+          previous: formerLeader(ctx, it) ?? null,
+          manner: it.suspicion === undefined ? (ctx.obs.vacancy?.manner ?? null) : 'revoked',
+          vacantMs: it.waitedMs,
+          pledges: counted.map((item) => `${item.name} ${positionToText(item.position)}`).join('; '),
+          timeline: takeOver.timeline,
+          behindBytes: behind.toString(),
+        },
+      },
+    ],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/**
+ * The /sync to write with the leader lock, or undefined to keep it. It is kept only if this member is the leader in
+ * /sync and still waits for every standby in it. A server that an operator promoted or started differently has not
+ * waited for them.
+ */
+export function syncOfPrimary(ctx: Context, { sync }: ClusterView): TakeOver['sync'] {
+  const { leader, voters } = sync.value;
+  if (leader === undefined) return undefined;
+  const waitsFor = parseSyncNames(ctx.primary?.sync.names ?? '').names;
+  const hasWaited = leader === ctx.me && voters.every((name) => waitsFor.includes(name));
+  return hasWaited ? undefined : { leader: ctx.me, voters: [], quorum: 0 };
 }

@@ -3,9 +3,9 @@ import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { lacksSpace } from '../../model/healing.ts';
 import type { Job } from '../../model/job.ts';
 import type { Step } from '../../model/plan.ts';
-import { type Context, type Ruling, startJob } from '../context/context.ts';
+import type { Context } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
-import { asError } from '../context/ruling.ts';
+import { asError, type Ruling, startJob } from '../context/ruling.ts';
 import { leadsStandby } from '../context/standby-cluster.ts';
 import { healing } from './healing.ts';
 

@@ -1,27 +1,22 @@
-import { type Problem, problemFields } from '../../../errors/problem.ts';
 import { slotNameOf } from '../../basics/slot-name.ts';
 import { isDemotedForSwitch } from '../../model/cluster-switch.ts';
 import type { ClusterView, LeaderKey, Member, Tags, UnguardedMark } from '../../model/cluster.ts';
-import type { ClusterEvent, EventKind } from '../../model/event.ts';
 import { hasLostFiles } from '../../model/fitness.ts';
-import type { FollowTarget, Job, ServerSettings } from '../../model/job.ts';
+import type { FollowTarget } from '../../model/job.ts';
 import type { ControlData, PrimaryStatus, StandbyStatus } from '../../model/local-postgres.ts';
 import type { Memory } from '../../model/memory.ts';
 import { isMigrating } from '../../model/migration.ts';
 import type { LeaseState, Observation } from '../../model/observation.ts';
-import type { DecisionLevel, Step } from '../../model/plan.ts';
-import type { RuleId } from '../../model/rule.ts';
 import { known } from '../../model/seen.ts';
-import { type DynamicConfig, decodeDynamicConfig, type SynchronousMode } from '../../settings/dynamic-config.ts';
+import { decodeDynamicConfig, type DynamicConfig } from '../../settings/dynamic-config.ts';
 import { effectiveConfig } from '../../settings/effective-config.ts';
 import { isStandbyCluster } from '../../settings/is-standby-cluster.ts';
 import { recoveryOf } from '../../settings/standby-recovery.ts';
-import { carriesSlots, followedRecord, withCarriedSlots } from '../../slots/carried-slots.ts';
+import { followedRecord, withCarriedSlots } from '../../slots/carried-slots.ts';
 import { needsFeedback } from '../../slots/needs-feedback.ts';
 import { tagsInEffect } from '../../topology/detour.ts';
 import { upstreamOf } from '../../topology/upstream.ts';
 import type { Topology } from '../../topology/whom-to-follow.ts';
-import { withLeaderSeen } from '../memory/note-leader.ts';
 
 export type HeldLease = Extract<LeaseState, { kind: 'held' }>;
 
@@ -51,41 +46,6 @@ export interface Context {
   readonly wantsFeedback: boolean;
   /** The recovery settings from the `standby_cluster` section, if any. */
   readonly recovery: Readonly<Record<string, string>> | undefined;
-}
-
-export type Evidence = Readonly<Record<string, string | number | boolean | null>>;
-
-export interface EventDraft {
-  readonly kind: EventKind;
-  readonly text: string;
-  readonly evidence?: Evidence;
-  /** The log level, if it differs from the usual one for this kind of event. */
-  readonly level?: ClusterEvent['level'];
-  /** The catalog entry that `text` describes. */
-  readonly problem?: Problem | undefined;
-}
-
-/** The result of a rule that matched. */
-export interface Ruling {
-  readonly why: string;
-  /** The log level of `why`; INFO if absent. DEBUG is for routine work, and for what an event already says. */
-  readonly level?: DecisionLevel | undefined;
-  /** The catalog entry that `why` describes. Its code and hint go to the log and to `kornakctl explain`. */
-  readonly problem?: Problem | undefined;
-  readonly steps?: readonly Step[];
-  readonly memory?: Partial<Memory>;
-  readonly events?: readonly EventDraft[];
-  /** Members whose status is to be requested. */
-  readonly probe?: readonly string[];
-  /** Decide again after this time at the latest, if no event comes first. */
-  readonly wakeInMs?: number;
-}
-
-/** The first rule whose `match` returns a ruling decides. Ids are stable and never reused. */
-export interface Rule {
-  readonly id: RuleId;
-  readonly title: string;
-  readonly match: (ctx: Context) => Ruling | undefined;
 }
 
 /** With an unreadable data directory, use the last known role, or else whether the guard is armed. */
@@ -189,53 +149,6 @@ export function claimedTimeline(ctx: Context): number | undefined {
   return ctx.held !== undefined && record?.revision === ctx.held.term ? record.value?.timeline : undefined;
 }
 
-/** The server settings to apply. `syncNames` is the value of synchronous_standby_names. */
-export function settingsWith(ctx: Context, syncNames: string | undefined): ServerSettings {
-  const { parameters, pgHba, pgIdent } = ctx.config;
-  const feedback = ctx.wantsFeedback ? { hotStandbyFeedback: true } : {};
-  const { recovery } = ctx;
-  const managesSync = ctx.config.synchronousMode !== 'off';
-  return {
-    parameters,
-    pgHba,
-    pgIdent,
-    syncNames,
-    managesSync,
-    ...feedback,
-    ...(carriesSlots(ctx.config) && { managesStandbySlots: true }),
-    ...(recovery && { recovery }),
-    ...(ctx.held && leaderSettings(ctx)),
-  };
-}
-
-/** Where the guard is not armed, the agent restarts nothing, so PostgreSQL must recover from a crash by itself. */
-export function leaderSettings({ paused, config }: Context): Pick<ServerSettings, 'exitsAfterCrash'> {
-  return paused || config.standbyCluster !== undefined ? {} : { exitsAfterCrash: true };
-}
-
-/** The options that determine the form of synchronous_standby_names. */
-export function syncManner({ config }: Context): { readonly mode: SynchronousMode; readonly strict: boolean } {
-  return { mode: config.synchronousMode, strict: config.synchronousModeStrict };
-}
-
-/** What to remember when settings are applied to the server. */
-export function settingsGiven(ctx: Context): Pick<Memory, 'appliedConfig' | 'appliedLocal' | 'appliedFeedback'> {
-  return {
-    appliedConfig: ctx.view && (ctx.obs.self.settings ?? ctx.view.config).revision,
-    appliedLocal: ctx.obs.self.localRevision,
-    appliedFeedback: ctx.wantsFeedback,
-  };
-}
-
-/** /config or the local file has changed since settings were last applied. False while etcd is unreachable. */
-export function hasNewSettings(ctx: Context): boolean {
-  const { appliedConfig, appliedLocal, appliedFeedback } = settingsGiven(ctx);
-  const { mem } = ctx;
-  if (appliedConfig === undefined) return false;
-  const isSame = appliedLocal === mem.appliedLocal && appliedFeedback === mem.appliedFeedback;
-  return appliedConfig !== mem.appliedConfig || !isSame;
-}
-
 /** Where and how to stream from a member; undefined if its address is not known. */
 export function followTarget(ctx: Context, name: string): FollowTarget | undefined {
   const upstream = upstreamOf(memberOf(ctx, name)?.data.connUrl);
@@ -261,20 +174,8 @@ export function controlOf(ctx: Context): ControlData | undefined {
   return postmaster === undefined && data.kind === 'cluster' ? data.control : undefined;
 }
 
-export function startJob(ctx: Context, job: Job, withinMs: number): Step {
-  return { kind: 'startJob', job, deadlineMs: ctx.nowMs + withinMs };
-}
-
-export function toEvent(ctx: Context, rule: RuleId, draft: EventDraft): ClusterEvent {
-  return {
-    kind: draft.kind,
-    member: ctx.me,
-    wallAt: ctx.obs.wallAt,
-    atMs: ctx.nowMs,
-    rule,
-    text: draft.text,
-    evidence: draft.evidence ?? {},
-    ...(draft.level && { level: draft.level }),
-    ...(draft.problem && problemFields(draft.problem)),
-  };
+function withLeaderSeen(view: ClusterView | undefined, { leaderSeen }: Memory): ClusterView | undefined {
+  if (leaderSeen === undefined || leaderSeen.term !== view?.leader?.term) return view;
+  if (view.members.some(({ name }) => name === leaderSeen.member.name)) return view;
+  return { ...view, members: [...view.members, leaderSeen.member] };
 }

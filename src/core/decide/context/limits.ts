@@ -206,6 +206,9 @@ export const LIMITS = {
   uncheckedWalAlertMs: 86_400_000,
 } as const;
 
+/** An older standby must be restarted to clear its upstream, and cannot tell the leader meanwhile that it is ready. */
+export const RELOADS_UPSTREAM = 130_000;
+
 export function holdOffMs(tries: number): number {
   return backOffMs(Math.max(1, tries), LIMITS.holdOffMs, LIMITS.holdOffMaxMs);
 }

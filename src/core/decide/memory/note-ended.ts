@@ -8,12 +8,11 @@ import type { FinishedJob } from '../../model/job.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { RoleSeen } from '../../model/memory/server.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { EventDraft } from '../context/context.ts';
 import { holdOffMs, LIMITS } from '../context/limits.ts';
-import { unreadySlots } from '../questions/slots/slots-ready.ts';
+import type { EventDraft } from '../context/ruling.ts';
 import { isCutOffAfter } from './note-cut-off.ts';
 import { noteSetAside, spaceRefusal } from './note-healing.ts';
-import { promotedEvent } from './promoted-event.ts';
+import { promotedEvent, unreadySlots } from './promoted-event.ts';
 
 export interface Noted {
   readonly memory: Memory;

@@ -7,6 +7,7 @@ import { type Memory, revised } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
 import { LIMITS } from '../context/limits.ts';
+import { isReplayStuck } from '../questions/server/progress.ts';
 
 type HealingFacts = Pick<
   Memory,
@@ -85,16 +86,6 @@ function sinceMs(mem: Memory, obs: Observation): number | undefined {
 function progressOf({ progress }: Memory, { receivedLsn, replayedLsn }: StandbyStatus, nowMs: number) {
   const isSame = progress?.receivedLsn === receivedLsn && progress.replayedLsn === replayedLsn;
   return isSame ? progress : { receivedLsn, replayedLsn, atMs: nowMs };
-}
-
-/** The standby has received WAL that it has not replayed, and has made no progress for a long time. */
-export function isReplayStuck(
-  { receivedLsn, replayedLsn }: StandbyStatus,
-  progress: Memory['progress'],
-  nowMs: number,
-): boolean {
-  if (progress === undefined || replayedLsn >= receivedLsn) return false;
-  return nowMs - progress.atMs > LIMITS.replayStuckMs;
 }
 
 interface AsideNoted {

@@ -2,11 +2,10 @@ import { HA_ERRORS } from '../../../errors/ha.ts';
 import { type Memory, revised } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
-import type { EventDraft } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
+import type { EventDraft } from '../context/ruling.ts';
 import { guardKills, unfencedCount } from '../questions/server/unfenced.ts';
 import { volumeText } from '../questions/server/unfit.ts';
-import { needsLockRoomNow } from '../rules/server/blocked-election.ts';
 
 const UNFENCED = HA_ERRORS.processesSurvivedKill();
 const STILL_DOWN = 'PostgreSQL is not available';
@@ -78,4 +77,12 @@ export function noteHealth(
     ? { kind: 'postgres.unfenced', text, evidence, level: 'ERROR', problem: UNFENCED }
     : { kind: 'health.changed', text, evidence, level: summary === '' ? 'INFO' : 'WARNING' };
   return { memory: { ...mem, healthReported: summary }, events: [event] };
+}
+
+/** Set when replay has failed for lack of room. It ends when the server streams or is the primary. */
+function needsLockRoomNow({ needsLockRoom, role }: Memory, { postgres }: Observation): boolean {
+  const sql = known(postgres.sql);
+  if (sql !== undefined) return needsLockRoom && sql.kind === 'standby' && sql.receiver?.status !== 'streaming';
+  const hasExited = postgres.postmaster === undefined && role === 'replica' && postgres.trouble?.kind === 'lockTable';
+  return needsLockRoom || hasExited;
 }

@@ -10,9 +10,3 @@ export function noteLeader({ leaderSeen }: Memory, view: ClusterView, me: string
   const member = view.members.find(({ name }) => name === leader.name);
   return member === undefined || member === before?.member ? before : { term: leader.term, member };
 }
-
-export function withLeaderSeen(view: ClusterView | undefined, { leaderSeen }: Memory): ClusterView | undefined {
-  if (leaderSeen === undefined || leaderSeen.term !== view?.leader?.term) return view;
-  if (view.members.some(({ name }) => name === leaderSeen.member.name)) return view;
-  return { ...view, members: [...view.members, leaderSeen.member] };
-}

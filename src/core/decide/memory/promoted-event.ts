@@ -1,6 +1,8 @@
+import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { FinishedJob } from '../../model/job.ts';
+import type { Memory } from '../../model/memory.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { Evidence, EventDraft } from '../context/context.ts';
+import type { EventDraft, Evidence } from '../context/ruling.ts';
 
 /**
  * Records how long ago the leader lock was acquired, the promotion was requested and the server accepted writes. All
@@ -16,4 +18,13 @@ export function promotedEvent({ outcome, startedMs, endedMs }: FinishedJob, { le
     text: `promoted PostgreSQL to primary${timeline === undefined ? '' : ` on timeline ${timeline}`}`,
     evidence: { tookMs: endedMs - startedMs, ...held, ...(timeline === undefined ? {} : { timeline }), ...sent },
   };
+}
+
+/** Reported at promotion, when the old leader can no longer be asked. */
+export function unreadySlots({ slots }: Memory): readonly EventDraft[] {
+  const unready = slots.readiness?.unready ?? [];
+  if (unready.length === 0) return [];
+  const names = unready.join(', ');
+  const problem = REPLICATION_ERRORS.slotsUnready({ slots: names });
+  return [{ kind: 'slots.unready', text: problem.message, problem, evidence: { slots: names } }];
 }

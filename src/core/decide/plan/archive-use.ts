@@ -1,49 +1,20 @@
 // Keeps the backup repository out of the way of a change of leader. PostgreSQL asks it for several files, one after the other,
 // before a promotion and before each connection to a new upstream.
-import { bytesBehind, holdsEverything } from '../../election/remembered.ts';
 import { containsName, unionOf } from '../../election/union.ts';
 import type { ClusterView } from '../../model/cluster.ts';
-import type { Holding } from '../../model/job.ts';
 import { OVERDUE_MS } from '../../model/leader-signs.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
-import { revised } from '../../model/memory.ts';
 import type { ArchiveUse } from '../../model/plan.ts';
 import { isStoppingForSwitchover } from '../../operations/leader-change-quiet.ts';
 import { toleratedSilenceMs } from '../../settings/pause-tolerance.ts';
-import { waitsForStandby } from '../../sync/waiting-commits.ts';
-import { nextTimeline } from '../actions/take-over.ts';
-import { type Context, isTagged, memberOf } from '../context/context.ts';
-import { positionOf, vacant, type Vacant } from '../questions/election/vacant.ts';
+import { type Context, isTagged } from '../context/context.ts';
+import { nextTimeline } from '../questions/election/may-win.ts';
+import { positionOf } from '../questions/election/vacant.ts';
 import { leaderLine } from '../questions/replica/leader-line.ts';
 import { dueOf } from '../questions/switchover/due.ts';
-import { forcedCandidate, isInDoubt } from '../questions/wal/wal-state.ts';
 
 /** If a broken stream or a silent leader lasts longer than this, no quick change of leader is in progress. */
 const RECENT_MS = 3_000;
-
-function waitingTermOf(ctx: Context): number | undefined {
-  const { leader, mem } = ctx;
-  const level = leader && memberOf(ctx, leader.name)?.data.kornak?.synchronousCommit;
-  if (level === undefined) return mem.waitingTerm;
-  return waitsForStandby(level) ? leader?.term : undefined;
-}
-
-function holdingOf(ctx: Context, { view, standby }: Vacant): Holding | undefined {
-  if (holdsEverything(view, positionOf(standby))) return 'allWal';
-  const isListed = containsName(unionOf(view), ctx.me) && forcedCandidate(view) === undefined;
-  const haveCommitsWaited = ctx.mem.waitingTerm === view.term.revision;
-  const isComplete = !isInDoubt(ctx, view, standby) && bytesBehind(view, positionOf(standby)) === 0n;
-  return isListed && haveCommitsWaited && isComplete ? 'everyCommit' : undefined;
-}
-
-/** Remembers what this standby had in the election, because its takeover replaces the evidence in etcd. */
-export function withHolding(ctx: Context): Context {
-  const it = vacant(ctx);
-  const isElected = ctx.held !== undefined && ctx.standby !== undefined;
-  const holds = it === undefined ? (isElected ? ctx.mem.holds : undefined) : holdingOf(ctx, it);
-  const mem = revised(ctx.mem, { holds, waitingTerm: waitingTermOf(ctx) });
-  return mem === ctx.mem ? ctx : { ...ctx, mem };
-}
 
 function hasJustLostStream({ mem, nowMs }: Context): boolean {
   return nowMs - (mem.notStreamingSinceMs ?? -Infinity) < RECENT_MS;

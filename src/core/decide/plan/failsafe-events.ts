@@ -1,4 +1,5 @@
-import type { Context, EventDraft } from '../context/context.ts';
+import type { Context } from '../context/context.ts';
+import type { EventDraft } from '../context/ruling.ts';
 
 /** Reports when the leader enters and leaves failsafe mode. The lease keeper makes that change between two decisions. */
 export function failsafeEvents({ me, held, mem, nowMs }: Context): readonly EventDraft[] {

@@ -1,8 +1,9 @@
 import { HA_ERRORS } from '../../../errors/ha.ts';
 import { whyNoPrimary } from '../../explain/no-primary.ts';
-import type { Context, Ruling } from '../context/context.ts';
+import type { Context } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
-import { isSystemId } from '../rules/bootstrap/identity.ts';
+import type { Ruling } from '../context/ruling.ts';
+import { isSystemId } from '../questions/server/system-id.ts';
 
 function outageSinceMs({ leader, held, mem }: Context): number | undefined {
   if (leader === undefined) return mem.candidateSinceMs;

@@ -1,11 +1,11 @@
 import type { PeerAddress } from '../../model/plan.ts';
-import { type Context, memberOf, type Ruling } from '../context/context.ts';
+import { type Context, memberOf } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
+import type { Ruling } from '../context/ruling.ts';
 import { allowsHandover, deferralMs, isHandedOver } from '../questions/election/handover.ts';
-import { successorsToAsk } from '../questions/leader/broken-link.ts';
-import { votersToAsk } from '../questions/lease/isolation.ts';
-import { missedVotersToAsk } from '../rules/leader/rejected.ts';
-import { standbysToAsk } from '../rules/server/crash.ts';
+import { healthyVoters } from '../questions/leader/broken-link.ts';
+import { awaitedStandbys, crashChoice, restartWork } from '../questions/leader/crash-choice.ts';
+import { isIsolationWatched } from '../questions/lease/isolation.ts';
 
 /**
  * The members whose status to request now. Requests begin as soon as replication from the leader breaks, so that the
@@ -55,4 +55,35 @@ function mayMatter({ standby, leader, held, mem, nowMs, me }: Context): boolean 
   if (standby === undefined || held !== undefined || leader?.name === me) return false;
   if (nowMs - mem.probedMs < LIMITS.probeEveryMs) return false;
   return leader === undefined || mem.suspicion !== undefined || standby.receiver?.status !== 'streaming';
+}
+
+/** The synchronous standbys, once a second while the lease cannot be renewed. */
+function votersToAsk(ctx: Context): readonly PeerAddress[] {
+  if (!isIsolationWatched(ctx) || ctx.nowMs - ctx.mem.probedMs < LIMITS.probeEveryMs) return [];
+  return ctx.mem.voters.members.flatMap(({ name, apiUrl }) => (apiUrl === undefined ? [] : [{ name, apiUrl }]));
+}
+
+/** The synchronous standbys, while the link is in doubt or their logins are refused. */
+function successorsToAsk({ mem: { link, lockedOutMs, probedMs }, nowMs }: Context): readonly PeerAddress[] {
+  if (
+    (link.doubt ?? lockedOutMs) === undefined ||
+    link.view === undefined ||
+    nowMs - probedMs < LIMITS.probeEveryMs / 2
+  )
+    return [];
+  return healthyVoters(link.view).flatMap(({ name, data: { apiUrl } }) =>
+    apiUrl === undefined ? [] : [{ name, apiUrl }],
+  );
+}
+
+/** The synchronous standbys to ask now whether they can take over. They are asked throughout a restart in place. */
+function standbysToAsk(ctx: Context): readonly string[] {
+  if (restartWork(ctx) === undefined) return awaitedStandbys(ctx);
+  return ctx.nowMs - ctx.mem.probedMs >= LIMITS.crashProbeMs ? (crashChoice(ctx)?.voters ?? []) : [];
+}
+
+/** The standbys in /sync, while they may be about to be removed. */
+function missedVotersToAsk({ view, mem, nowMs }: Context): readonly string[] {
+  const isDue = mem.votersMissedMs !== undefined && nowMs - mem.probedMs >= LIMITS.crashProbeMs;
+  return isDue ? (view?.sync.value.voters ?? []) : [];
 }

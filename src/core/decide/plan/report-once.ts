@@ -1,5 +1,5 @@
 import type { Memory } from '../../model/memory.ts';
-import type { EventDraft, Ruling } from '../context/context.ts';
+import type { EventDraft, Ruling } from '../context/ruling.ts';
 
 /**
  * A release of the leader lock is retried until its outcome is known, possibly by another rule. Only the first attempt

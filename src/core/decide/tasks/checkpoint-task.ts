@@ -1,8 +1,9 @@
 // When the leader forces a checkpoint. During one, the checkpointer can turn the wait for standbys neither on nor off.
 import { SPREAD_PROOF_SINCE } from '../../model/local-postgres.ts';
-import { type Context, startJob } from '../context/context.ts';
+import type { Context } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
-import { runningOthers } from './sync-task.ts';
+import { startJob } from '../context/ruling.ts';
+import { runningOthers } from '../questions/members/sync-standbys.ts';
 import type { Leading, Task } from './task.ts';
 
 /** How long the checkpoint after a promotion waits for a synchronous standby. Members that need a rewind wait with it. */

@@ -1,4 +1,5 @@
-import { failsafeWanted, sameFailsafe } from '../questions/lease/failsafe.ts';
+import type { ClusterView, FailsafeMembers } from '../../model/cluster.ts';
+import type { Context } from '../context/context.ts';
 import type { Task, Leading } from './task.ts';
 
 /** A member may lead as soon as it may be in /failsafe, so the leader must ask it for grants from then on. */
@@ -18,4 +19,18 @@ export function failsafeTask({ ctx, held }: Pick<Leading, 'ctx' | 'held'>): Task
     steps: [{ kind: 'writeFailsafe', term: held.term, value: wanted, revision }],
     memory: { failsafe: { ...ctx.mem.failsafe, asked: { ...ctx.mem.failsafe.asked, ...wanted } } },
   };
+}
+
+/** Every member with a REST API address, including the leader. */
+function failsafeWanted(ctx: Context, view: ClusterView): FailsafeMembers {
+  const others = view.members
+    .filter((member) => member.name !== ctx.me)
+    .flatMap(({ name, data }) => (data.apiUrl === undefined ? [] : [[name, data.apiUrl] as const]));
+  const all = [...others, [ctx.me, ctx.obs.self.apiUrl] as const];
+  return Object.fromEntries(all.toSorted(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+function sameFailsafe(a: FailsafeMembers | undefined, b: FailsafeMembers | undefined): boolean {
+  const ofA = Object.entries(a ?? {});
+  return ofA.length === Object.keys(b ?? {}).length && ofA.every(([name, url]) => b?.[name] === url);
 }

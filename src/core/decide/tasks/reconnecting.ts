@@ -2,8 +2,8 @@
 // without them, and none of them could take over at the next failure.
 import { containsName } from '../../election/union.ts';
 import type { Member } from '../../model/cluster.ts';
-import { isReplacingData } from '../actions/leave-sync.ts';
 import { LIMITS } from '../context/limits.ts';
+import { isReplacingData } from '../questions/members/sync-standbys.ts';
 import type { Leading, Task } from './task.ts';
 
 /**

@@ -1,48 +1,12 @@
 // The leader's upkeep of `kornak/slots`.
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { encodeSlotRecord } from '../../layout/slots-key.ts';
-import type { ClusterView } from '../../model/cluster.ts';
-import { gapText, isCertain, named, NO_SLOT_RECORD, type SlotGap, type SlotRecord } from '../../model/slot-record.ts';
-import { isFeedSlot } from '../../slots/carried-slots.ts';
-import { nextRecord, type RecordInput } from '../../slots/next-record.ts';
-import { type Context, type EventDraft, startJob } from '../context/context.ts';
+import { gapText, isCertain, named, type SlotGap, type SlotRecord } from '../../model/slot-record.ts';
+import { nextRecord } from '../../slots/next-record.ts';
 import { LIMITS } from '../context/limits.ts';
-import { walRoomMiB } from '../questions/server/unfit.ts';
+import { type EventDraft, startJob } from '../context/ruling.ts';
+import { recordInputOf } from '../questions/slots/slot-context.ts';
 import type { Leading, Task } from './task.ts';
-
-/** Undefined unless this member is a primary that has, or has had, logical slots. */
-export function recordInputOf(ctx: Context): RecordInput | undefined {
-  const { view, primary, me, config, nowMs } = ctx;
-  if (view === undefined || primary === undefined) return undefined;
-  if (view.slots === undefined && !primary.slots.some(isFeedSlot)) return undefined;
-  const stored = view.slots?.value ?? NO_SLOT_RECORD;
-  return {
-    stored,
-    me,
-    primary,
-    config,
-    nowMs,
-    memory: ctx.mem.slots,
-    wasHandedOver: wasHandedOver(view, stored),
-    evidence: view,
-    freeBytes: freeBytes(ctx, view),
-    wallAt: ctx.obs.wallAt,
-  };
-}
-
-function wasHandedOver({ last: { value: last }, term }: ClusterView, stored: SlotRecord): boolean {
-  const from = term.value?.from;
-  if (last?.final !== true || last.name !== stored.leader || from === undefined) return false;
-  return from.timeline === last.timeline && from.lsn >= last.lsn;
-}
-
-/** Copies retain as much WAL on the replicas. One replica that runs out of space is no reason to end a feed, but all of several are. */
-function freeBytes(ctx: Context, { members }: ClusterView): number {
-  const replicas = members
-    .filter(({ name }) => name !== ctx.me)
-    .map(({ data }) => data.kornak?.walRoomMiB ?? data.kornak?.walFreeMiB ?? Infinity);
-  return Math.min(walRoomMiB(ctx) ?? Infinity, replicas.length < 2 ? Infinity : Math.max(...replicas)) * 2 ** 20;
-}
 
 /** Must precede a new leader's first write of /status, which replaces the evidence of a clean handover. */
 export function recordTask({ ctx, held }: Leading): Task | undefined {

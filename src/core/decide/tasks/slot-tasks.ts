@@ -4,10 +4,11 @@ import type { Memory } from '../../model/memory.ts';
 import type { SlotMemory } from '../../model/memory/slots.ts';
 import type { Step, StepKind } from '../../model/plan.ts';
 import { announcedMoves, type AnnouncedSlots } from '../../slots/announced-moves.ts';
-import { planSlots, type SlotInput } from '../../slots/plan-slots.ts';
+import { isSlotStep, planSlots, type SlotInput } from '../../slots/plan-slots.ts';
 import { statusOfLeader } from '../../slots/status-of-leader.ts';
-import type { Context, EventDraft, Ruling } from '../context/context.ts';
+import type { Context } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
+import type { EventDraft, Ruling } from '../context/ruling.ts';
 import { leadsStandby } from '../context/standby-cluster.ts';
 import { slotInputOf, slotContextOf } from '../questions/slots/slot-context.ts';
 import { confirmedNow } from '../questions/wal/record-evidence.ts';
@@ -27,18 +28,6 @@ interface StatusTask {
   readonly level: 'DEBUG';
   readonly steps: readonly Step[];
   readonly memory: Pick<Memory, 'statusAtMs'>;
-}
-
-const SLOT_STEPS: ReadonlySet<StepKind | undefined> = new Set<StepKind>([
-  'createSlot',
-  'dropSlot',
-  'advanceSlots',
-  'tendLogicalSlots',
-]);
-
-/** Slot steps come last in every plan, so a failed one has not blocked any other step. */
-export function isSlotStep(kind: StepKind | undefined): boolean {
-  return SLOT_STEPS.has(kind);
 }
 
 /** Creates, drops and advances slots. The leader also reports conflicts between names and settings. */

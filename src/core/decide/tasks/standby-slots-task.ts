@@ -1,6 +1,6 @@
 import { carriesSlots } from '../../slots/carried-slots.ts';
 import { standbySlotsFor } from '../../slots/standby-slots.ts';
-import { settingsWith } from '../context/context.ts';
+import { settingsWith } from '../actions/settings.ts';
 import { LIMITS } from '../context/limits.ts';
 import type { Leading, Task } from './task.ts';
 

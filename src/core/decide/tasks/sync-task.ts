@@ -6,22 +6,28 @@ import { drawbackOf } from '../../model/fitness.ts';
 import type { Memory } from '../../model/memory.ts';
 import { type LagWatch, NO_LAG } from '../../model/memory/sync.ts';
 import type { Step } from '../../model/plan.ts';
-import { UPGRADE } from '../../model/restore.ts';
-import { allowsSite, type SitePolicy, sitePolicyOf } from '../../model/sites.ts';
-import { isNeverSync, syncPriority } from '../../model/sync-tags.ts';
+import { allowsSite } from '../../model/sites.ts';
+import { syncPriority } from '../../model/sync-tags.ts';
 import { isNeverLeader } from '../../model/tags.ts';
+import { scheduledMs } from '../../model/timestamp.ts';
 import { isMeasuring, silentStandbys, watchLag } from '../../sync/laggards.ts';
 import { chosenStandbys, planSync } from '../../sync/plan-sync.ts';
 import { deadStandbys, noteStalls, type Stalls, suspects } from '../../sync/stalled.ts';
 import { acknowledgingStandbys, type SyncMember } from '../../sync/standbys.ts';
 import type { SyncInput, SyncMove } from '../../sync/sync-move.ts';
 import { isSameName, parseSyncNames } from '../../sync/sync-names.ts';
-import { isReplacingData } from '../actions/leave-sync.ts';
-import { type Context, type EventDraft, settingsWith } from '../context/context.ts';
+import { settingsWith } from '../actions/settings.ts';
+import type { Context } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
+import type { EventDraft } from '../context/ruling.ts';
 import { needsItsVoters } from '../questions/leader/broken-link.ts';
+import {
+  isReplacingData,
+  isStartingTogether,
+  ownSitePolicy,
+  runningOthers,
+} from '../questions/members/sync-standbys.ts';
 import { withLoadersLast } from '../questions/slots/copy-turn.ts';
-import { scheduledMs } from '../questions/switchover/due.ts';
 import { awaitReconnection } from './reconnecting.ts';
 import type { Task, Leading } from './task.ts';
 import { noteUnread, unreadEvents } from './unread-settings.ts';
@@ -45,32 +51,6 @@ function syncMember({ name, data }: Member): SyncMember {
     drawback: drawbackOf(data),
     replicatefrom: typeof upstream === 'string' ? upstream : undefined,
   };
-}
-
-function policyOf({ config, obs }: Context): SitePolicy | undefined {
-  return sitePolicyOf(config.synchronousCrossSite, obs.self.site);
-}
-
-/** After a major upgrade the standbys start together with the primary, and all the clients that were held commit at once. */
-function isStartingTogether({ view, held, nowMs }: Context): boolean {
-  const run = view?.restore?.value?.run;
-  const isEarly = held !== undefined && nowMs - held.takenMs <= LIMITS.upgradeReconnectMs;
-  return isEarly && run?.kind === UPGRADE && run.phase === 'starting';
-}
-
-/** The members that may become synchronous standbys. */
-export function runningOthers(ctx: Context): readonly Member[] {
-  return (ctx.view?.members ?? []).filter(
-    ({ name, data }) =>
-      (data.state === 'running' || isStartingTogether(ctx)) &&
-      !isSameName(name, ctx.me) &&
-      // A member that cannot read its data directory does not vote.
-      data.role !== 'uninitialized' &&
-      !isNeverSync(data.tags) &&
-      allowsSite(policyOf(ctx), data.site) &&
-      // Commits would wait for an unfit member's disk.
-      data.kornak?.unfit === undefined,
-  );
 }
 
 /** Just after a promotion, the previous term's running voters get a moment to connect before they are removed. */
@@ -109,7 +89,7 @@ function inputOf(leadership: Leading, stalls: Stalls): SyncInput {
   const running = runningOthers(ctx).filter(({ name }) => hasOwnSlot(ctx, name));
   const outgoing = outgoingVoters(ctx, running, stalls).map(syncMember);
   const isStillNeeded = outgoing.length > 0 && isSpareCatchingUp(leadership, running);
-  const sitePolicy = policyOf(ctx);
+  const sitePolicy = ownSitePolicy(ctx);
   const isLeaving = (member: Member): boolean => isReplacingData(member) || !allowsSite(sitePolicy, member.data.site);
   return {
     me: ctx.me,

@@ -1,7 +1,8 @@
 import type { PrimaryStatus } from '../../model/local-postgres.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { DecisionLevel, Step } from '../../model/plan.ts';
-import type { Context, EventDraft, HeldLease } from '../context/context.ts';
+import type { Context, HeldLease } from '../context/context.ts';
+import type { EventDraft } from '../context/ruling.ts';
 
 /** A primary that holds the lease, with a view of etcd that includes its own term. */
 export interface Leading {

@@ -1,8 +1,8 @@
 import type { Memory } from '../../model/memory.ts';
 import type { SyncWatch } from '../../model/memory/sync.ts';
 import type { SyncMove } from '../../sync/sync-move.ts';
-import type { EventDraft } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
+import type { EventDraft } from '../context/ruling.ts';
 
 type Unread = SyncWatch['unread'];
 

@@ -1,26 +1,13 @@
 import { containsName, unionOf } from '../../../election/union.ts';
+import type { ClusterView } from '../../../model/cluster.ts';
 import { needsReindex } from '../../../model/fitness.ts';
-import type { Step } from '../../../model/plan.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
-import { namesOfNewTerm } from '../../../sync/first-names.ts';
 import { waitsForStandby } from '../../../sync/waiting-commits.ts';
-import { type Context, leaderSettings, memberOf, settingsWith, startJob, syncManner } from '../../context/context.ts';
-import { LIMITS } from '../../context/limits.ts';
+import { type Context, memberOf } from '../../context/context.ts';
+import { LIMITS, RELOADS_UPSTREAM } from '../../context/limits.ts';
 import { unfitOf } from '../server/unfit.ts';
 
-/** An older standby must be restarted to clear its upstream, and cannot tell the leader meanwhile that it is ready. */
-export const RELOADS_UPSTREAM = 130_000;
-
-/** A new term first waits for every member that could elect another leader. /sync may shrink only afterwards. */
-export function initialSyncNames(ctx: Context, joining: readonly string[] = []): string | undefined {
-  if (ctx.view === undefined) return undefined;
-  const others = [...new Set([...unionOf(ctx.view), ...joining])].filter(
-    (name) => name.toLowerCase() !== ctx.me.toLowerCase(),
-  );
-  return namesOfNewTerm(others.toSorted(), ctx.view.sync.value.quorum, syncManner(ctx));
-}
-
-function canWin({ view, me, paused }: Context): boolean {
+export function canWin({ view, me, paused }: Context): boolean {
   return view !== undefined && !paused && containsName(unionOf(view), me);
 }
 
@@ -44,14 +31,11 @@ function isReadyToLead(ctx: Context): boolean {
   return hasReplayed && unfitOf(ctx) === undefined && !isNeverLeader(ctx.obs.self.tags);
 }
 
-/**
- * Stops the WAL receiver for an election. A possible winner loads `synchronous_standby_names` with the same reload, which saves
- * one before the promotion. The setting has no effect on a standby. `joining` are expected in /sync by then.
- */
-export function cutOffForElection(ctx: Context, joining: readonly string[] = []): Step {
-  const settings = {
-    ...settingsWith(ctx, canWin(ctx) ? initialSyncNames(ctx, joining) : undefined),
-    ...leaderSettings(ctx),
-  };
-  return startJob(ctx, { kind: 'cutOff', settings }, LIMITS.cutOffMs);
+/** A timeline number above every one that a member has used, reserved or published. */
+export function nextTimeline(ctx: Context, view: ClusterView): number {
+  const published = view.members.map((member) => member.data.timeline ?? 0);
+  const voted = view.votes.map((vote) => vote.position.timeline);
+  const history = (view.history.value ?? []).map((entry) => entry.timeline + 1);
+  const own = ctx.standby?.timeline ?? 0;
+  return Math.max(view.term.value?.timeline ?? 0, own, ...published, ...voted, ...history) + 1;
 }

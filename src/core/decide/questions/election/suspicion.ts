@@ -5,11 +5,11 @@ import { LEASE_ROUNDING_MS, rearmOverdueMs, standingRearm, untilOverdueMs } from
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import type { Memory } from '../../../model/memory.ts';
 import type { Suspicion } from '../../../model/memory/election.ts';
+import { scheduledMs } from '../../../model/timestamp.ts';
 import { toleratedSilenceMs } from '../../../settings/pause-tolerance.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { boundMs } from '../lease/failsafe.ts';
-import { scheduledMs } from '../switchover/due.ts';
+import { boundMs } from './grants.ts';
 import { hasMajorityLostStream } from './lost-streams.ts';
 import { type Revocable, revocableLeader } from './revocable.ts';
 
@@ -23,7 +23,7 @@ function isSilenceExpected(ctx: Context, { view, data }: Revocable): boolean {
   return atMs === undefined || atMs <= ctx.obs.wallMs;
 }
 
-function isStreaming({ receiver }: StandbyStatus): boolean {
+function isReceiverStreaming({ receiver }: StandbyStatus): boolean {
   return receiver?.status === 'streaming';
 }
 
@@ -54,7 +54,7 @@ function isUnrenewedSinceEtcdElection(lease: LeaseAge | undefined, renewMs: numb
 
 /** The leader's host refuses connections to both the agent and PostgreSQL. */
 function refusesConnections({ link, postgres }: LeaderSigns, standby: StandbyStatus): boolean {
-  return link === 'refused' && postgres?.kind === 'refused' && !isStreaming(standby);
+  return link === 'refused' && postgres?.kind === 'refused' && !isReceiverStreaming(standby);
 }
 
 /** The leader's PostgreSQL was probed after that time and did not answer. */
@@ -95,7 +95,7 @@ function isLong(silentMs: number, pauseMs: number, isRefusing: boolean): boolean
 function isOnlyAgentDown({ standby, nowMs, config }: Context, signs: LeaderSigns, heardMs: number): boolean {
   const { link, beat, postgresAnsweredMs = -Infinity } = signs;
   const isHostUp = link === 'refused' || postgresAnsweredMs > (beat?.atMs ?? -Infinity);
-  if (!isHostUp || standby === undefined || !isStreaming(standby)) return false;
+  if (!isHostUp || standby === undefined || !isReceiverStreaming(standby)) return false;
   return nowMs - Math.max(heardMs, postgresAnsweredMs) < config.healthTimeoutMs;
 }
 
@@ -215,7 +215,7 @@ function silenceSuspicion(ctx: Context, it: Revocable): Suspicion | undefined {
 }
 
 /** The suspicion after this observation. */
-export function noteSuspicion(ctx: Context): Memory['suspicion'] {
+export function suspicionNow(ctx: Context): Memory['suspicion'] {
   const it = revocableLeader(ctx);
   if (it === undefined) return undefined;
   const overriding = overridingSuspicion(ctx, it);

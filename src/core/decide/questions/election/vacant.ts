@@ -4,8 +4,8 @@ import type { ClusterView } from '../../../model/cluster.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import type { WalPosition } from '../../../model/lsn.ts';
 import type { Suspicion } from '../../../model/memory/election.ts';
+import { scheduledMs } from '../../../model/timestamp.ts';
 import type { Context } from '../../context/context.ts';
-import { scheduledMs } from '../switchover/due.ts';
 import { suspected } from './suspicion.ts';
 
 export interface Vacant {
@@ -99,4 +99,18 @@ function hasReleased({ obs, config }: Context, view: ClusterView): boolean {
 
 export function positionOf(standby: StandbyStatus): WalPosition {
   return { timeline: standby.timeline, lsn: standby.receivedLsn };
+}
+
+/**
+ * This member has streamed from a leader and saw the last leader key disappear. Having seen the key is not enough: it
+ * outlives a leader that went down in a power failure together with all other members.
+ */
+export function sawLeaderEnd(ctx: Context, { view, suspicion }: Vacant): boolean {
+  if (suspicion !== undefined) return true;
+  const previous = ctx.obs.vacancy?.previous;
+  return ctx.mem.hasStreamed && previous !== undefined && previous.term >= view.term.revision;
+}
+
+export function isNamed(ctx: Context, view: ClusterView): boolean {
+  return view.failover.value?.candidate === ctx.me;
 }

@@ -1,17 +1,14 @@
 // Detects a primary whose own network link loses WAL while small packets still pass (docs/adr/0042). The evidence is TCP
 // retransmission. A standby with a stalled disk or no CPU does not cause that, because its kernel still acknowledges packets.
-import { changed } from '../../../basics/changed.ts';
 import type { ClusterView, Member } from '../../../model/cluster.ts';
 import { needsReindex } from '../../../model/fitness.ts';
 import type { PrimaryStatus, Sender } from '../../../model/local-postgres.ts';
-import type { LinkDoubt, LinkWatch } from '../../../model/memory/server.ts';
-import type { PeerAddress } from '../../../model/plan.ts';
+import type { LinkDoubt } from '../../../model/memory/server.ts';
 import { known } from '../../../model/seen.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
 import { isSameName } from '../../../sync/sync-names.ts';
 import { waitsForStandby } from '../../../sync/waiting-commits.ts';
 import type { Context } from '../../context/context.ts';
-import { LIMITS } from '../../context/limits.ts';
 
 /** With one standby, nothing shows at which end the fault is. */
 export const STANDBYS_MIN = 2;
@@ -95,7 +92,7 @@ function continued(before: LinkDoubt, senders: readonly Sender[], nowMs: number)
   return { ...before, retriedMs: before.retriedMs ?? (hasRetried ? nowMs : undefined) };
 }
 
-function doubtOf(ctx: Context, primary: PrimaryStatus, view: ClusterView): LinkDoubt | undefined {
+export function linkDoubtOf(ctx: Context, primary: PrimaryStatus, view: ClusterView): LinkDoubt | undefined {
   const senders = losingSenders(primary, view);
   if (senders.length === 0 || !mayResign(ctx, primary, view) || mayRepeatResignation(ctx, senders)) return undefined;
   const answering = healthyVoters(view).filter(({ name }) => answers(ctx, name));
@@ -104,29 +101,6 @@ function doubtOf(ctx: Context, primary: PrimaryStatus, view: ClusterView): LinkD
   if (successor !== undefined && before?.successor !== undefined && isSameStall(before.senders, senders))
     return { ...continued(before, senders, ctx.nowMs), successor };
   return { successor, senders, sinceMs: ctx.nowMs, retriedMs: undefined };
-}
-
-export function noteLink(ctx: Context): LinkWatch {
-  const { mem, held, primary, leader, me } = ctx;
-  const view = held && (ctx.view ?? mem.link.view);
-  return changed(mem.link, {
-    predecessor: leader === undefined || leader.name === me ? mem.link.predecessor : leader.name,
-    view,
-    doubt: primary && view && doubtOf(ctx, primary, view),
-  });
-}
-
-/** The synchronous standbys, while the link is in doubt or their logins are refused. */
-export function successorsToAsk({ mem: { link, lockedOutMs, probedMs }, nowMs }: Context): readonly PeerAddress[] {
-  if (
-    (link.doubt ?? lockedOutMs) === undefined ||
-    link.view === undefined ||
-    nowMs - probedMs < LIMITS.probeEveryMs / 2
-  )
-    return [];
-  return healthyVoters(link.view).flatMap(({ name, data: { apiUrl } }) =>
-    apiUrl === undefined ? [] : [{ name, apiUrl }],
-  );
 }
 
 /** The leader may be about to resign. Removing its standbys from /sync would leave no member that can take over. */

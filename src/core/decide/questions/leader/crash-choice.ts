@@ -7,9 +7,10 @@ import type { ControlData } from '../../../model/local-postgres.ts';
 import { maxLsn } from '../../../model/lsn.ts';
 import type { Crash } from '../../../model/memory/crash.ts';
 import type { PeerStatus } from '../../../model/observation.ts';
+import { known } from '../../../model/seen.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
 import { waitsForStandby } from '../../../sync/waiting-commits.ts';
-import { type Context, type HeldLease, memberOf } from '../../context/context.ts';
+import { type Context, controlOf, type HeldLease, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import { isStandbyClusterTerm } from '../../context/standby-cluster.ts';
 
@@ -73,7 +74,7 @@ export function crashChoice(ctx: Context): CrashChoice | undefined {
 }
 
 /** The member's status, if it has answered since PostgreSQL last went down. */
-export function reportedStatus({ obs, mem }: Context, name: string, { crash }: CrashChoice): PeerStatus | undefined {
+function reportedStatus({ obs, mem }: Context, name: string, { crash }: CrashChoice): PeerStatus | undefined {
   const answer = obs.peers.get(name);
   return answer?.kind === 'seen' && answer.atMs >= (mem.goneMs ?? crash.sinceMs) ? answer.value : undefined;
 }
@@ -93,7 +94,7 @@ export function recoveryBytes(ctx: Context, choice: CrashChoice): number {
  * machine is probably healthy, so the handover must save enough to be worth a rewind. That no longer holds once the
  * restart has failed or proved slow, as it does when it syncs a million files.
  */
-export function backlogLimitBytes(ctx: Context, choice: CrashChoice): number {
+function backlogLimitBytes(ctx: Context, choice: CrashChoice): number {
   const { isBackend, sinceMs } = choice.crash;
   const isRestartPreferred = isBackend && ctx.mem.startTries === 0 && ctx.nowMs - sinceMs <= ctx.config.healthTimeoutMs;
   return recoveryBytes(ctx, choice) + (isRestartPreferred ? -LIMITS.shortRecoveryBytes : LIMITS.restartCostBytes);
@@ -126,4 +127,27 @@ export function fasterStandbys(ctx: Context, choice: CrashChoice): readonly stri
   const limitBytes = backlogLimitBytes(ctx, choice);
   const faster = choice.voters.filter((name) => backlogBytes(ctx, name, choice) <= limitBytes);
   return faster.length >= choice.needed && faster.some((name) => mayTake(ctx, name, choice)) ? faster : [];
+}
+
+export function isDownAndIdle(ctx: Context): boolean {
+  return controlOf(ctx) !== undefined && ctx.obs.job === undefined;
+}
+
+/** The work towards a restart in place that is running now. */
+export function restartWork({ obs: { job, postgres } }: Context): 'check' | 'recovery' | undefined {
+  if (job === undefined || job.cancelled) return undefined;
+  if (job.job.kind === 'checkWal') return 'check';
+  return job.job.kind === 'startPrimary' && postgres.starting ? 'recovery' : undefined;
+}
+
+/** The synchronous standbys, while the choice waits for their first answers. */
+export function awaitedStandbys(ctx: Context): readonly string[] {
+  const choice = crashChoice(ctx);
+  if (choice === undefined || !isDownAndIdle(ctx) || backlogLimitBytes(ctx, choice) < 0) return [];
+  if (ctx.nowMs - (ctx.mem.goneMs ?? -Infinity) >= LIMITS.crashAnswerMs) return [];
+  const isAwaited = (name: string): boolean => {
+    const answer = ctx.obs.peers.get(name);
+    return answer === undefined || (known(answer) !== undefined && reportedStatus(ctx, name, choice) === undefined);
+  };
+  return choice.voters.some((name) => isAwaited(name)) ? choice.voters : [];
 }

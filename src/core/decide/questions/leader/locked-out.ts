@@ -35,10 +35,6 @@ export function lockout(ctx: Context): Lockout | undefined {
   return successor === undefined ? undefined : { successor, standbys: refused.map(({ name }) => name) };
 }
 
-export function noteLockout(ctx: Context): number | undefined {
-  return lockout(ctx) === undefined ? undefined : (ctx.mem.lockedOutMs ?? ctx.nowMs);
-}
-
 export function lastingLockout(ctx: Context): Lockout | undefined {
   const { mem, nowMs } = ctx;
   const found = nowMs - (mem.lockedOutMs ?? nowMs) >= LASTS_MS ? lockout(ctx) : undefined;

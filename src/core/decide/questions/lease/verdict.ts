@@ -5,8 +5,8 @@ import { LIMITS } from '../../context/limits.ts';
 import { leadsStandby } from '../../context/standby-cluster.ts';
 import { isRevocable } from '../election/revocable.ts';
 import { prefersStandby } from '../leader/crash-choice.ts';
-import { isFailoverPossible } from '../members/could-lead.ts';
-import { betterOff, rejectedAgent, unfitOf } from '../server/unfit.ts';
+import { betterOff, isFailoverPossible } from '../members/could-lead.ts';
+import { rejectedAgent, unfitOf } from '../server/unfit.ts';
 import { failsafeCall } from './failsafe.ts';
 
 const RENEW: LeaseVerdict = { kind: 'renew' };

@@ -1,24 +1,22 @@
 import { KEEPS_BACKUPS_CAPABILITY } from '../../../config-change/kept-backups.ts';
-import { encodeMember } from '../../../layout/member-key.ts';
 import { SWITCH_CAPABILITY } from '../../../model/cluster-switch.ts';
 import type { KornakCapabilities, MemberData, MemberState } from '../../../model/cluster.ts';
 import { STOPS_WORKERS_CAPABILITY } from '../../../model/collation-gate.ts';
 import { DAMAGE_CAPABILITY, FITNESS_CAPABILITY } from '../../../model/fitness.ts';
 import { REPORTS_SLOTS } from '../../../model/logical-slot.ts';
 import { maxLsn } from '../../../model/lsn.ts';
-import type { Memory } from '../../../model/memory.ts';
 import { replicationStateOf } from '../../../model/replication-state.ts';
 import { scheduledRestartFields } from '../../../model/restart.ts';
-import { isUpgradeRun, KEPT_TAG } from '../../../model/restore.ts';
+import { isOverwritten, isUpgradeRun, KEPT_TAG } from '../../../model/restore.ts';
 import { stateOfJob } from '../../../model/state-of-job.ts';
 import { SUCCESSOR_CHECK_CAPABILITY } from '../../../model/successor-check.ts';
-import type { WalReport } from '../../../model/wal-report.ts';
 import { ASYNC_CANDIDATE_CAPABILITY, PREPARATION_CAPABILITY } from '../../../operations/leader-change.ts';
-import { withLeaving } from '../../actions/leave-sync.ts';
+import { tagsInEffect } from '../../../topology/detour.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import { leadsStandby } from '../../context/standby-cluster.ts';
-import { boundByStartMs } from '../lease/failsafe.ts';
+import { boundByStartMs } from '../election/grants.ts';
+import { isLeavingSync } from '../members/sync-standbys.ts';
 import { machineHandoverReport } from '../server/machine-fault.ts';
 import { fitnessReport } from '../server/own-fitness.ts';
 import { checkReport } from '../server/successor-check.ts';
@@ -243,90 +241,19 @@ function healingOf({ mem }: Context): Pick<KornakCapabilities, 'healing'> {
   return { healing: { rung, tries, why } };
 }
 
-const HEALTH = [
-  'unfit',
-  'concerns',
-  'refusedLogins',
-  'sortLibraries',
-  'successorCheck',
-  'passedCheck',
-  'receivesWal',
-  'unfenced',
-  'bound',
-  'resigned',
-  'handedOver',
-  'suspects',
-  'walUnchecked',
-  'synchronousCommit',
-  'healing',
-  'slots',
-] as const;
-
-function sameHealth({ kornak: a }: MemberData, { kornak: b }: MemberData): boolean {
-  return (
-    HEALTH.every((field) => sameJson(a?.[field], b?.[field])) &&
-    sameWal(a?.wal, b?.wal) &&
-    a?.crashEnd?.lsn === b?.crashEnd?.lsn
-  );
-}
-
-function sameWal(a: WalReport | undefined, b: WalReport | undefined): boolean {
-  return a?.state === b?.state && a?.end?.lsn === b?.end?.lsn;
-}
-
-function sameConfiguration(a: MemberData, b: MemberData): boolean {
-  const isSame = a.connUrl === b.connUrl && a.apiUrl === b.apiUrl && a.proxyUrl === b.proxyUrl && a.site === b.site;
-  return isSame && sameJson(a.kornak?.settings, b.kornak?.settings);
-}
-
-function sameJson(a: unknown, b: unknown): boolean {
-  return a === b || JSON.stringify(a) === JSON.stringify(b);
-}
-
-/** Equal except for WAL positions, which change constantly and are published once per `loop_wait`. */
-function sameExceptPositions(a: MemberData, b: MemberData): boolean {
-  return (
-    a.state === b.state &&
-    a.role === b.role &&
-    a.timeline === b.timeline &&
-    a.replicationState === b.replicationState &&
-    a.checkpointAfterPromote === b.checkpointAfterPromote &&
-    a.pause === b.pause &&
-    sameConfiguration(a, b) &&
-    sameHealth(a, b) &&
-    sameJson(a.tags, b.tags) &&
-    sameJson(a.pendingRestartReason, b.pendingRestartReason) &&
-    sameJson(a.scheduledRestart, b.scheduledRestart)
-  );
-}
-
 /** Free space drifts with everything else on the disk. Only a change that could affect a handover is worth a write. */
-function similarFreeSpace(a: number | undefined, b: number | undefined): boolean {
+export function similarFreeSpace(a: number | undefined, b: number | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
   if (a >= LIMITS.roomMiB !== b >= LIMITS.roomMiB) return false;
   return Math.abs(a - b) <= Math.max(a / 4, LIMITS.roomMiB / 4);
 }
 
-/** Whether `now` differs from `last` by no more than a drift in free space. */
-function isUnchanged(last: MemberData, now: MemberData): boolean {
-  return (
-    similarFreeSpace(last.kornak?.walFreeMiB, now.kornak?.walFreeMiB) &&
-    similarFreeSpace(last.kornak?.walRoomMiB, now.kornak?.walRoomMiB) &&
-    textWithoutFreeSpace(last) === textWithoutFreeSpace(now)
-  );
-}
-
-function textWithoutFreeSpace(data: MemberData): string {
-  return encodeMember(
-    data.kornak === undefined ? data : { ...data, kornak: { ...data.kornak, walFreeMiB: 0, walRoomMiB: 0 } },
-  );
-}
-
-/** What to publish. Positions are refreshed once per `loop_wait`, and an idle member keeps what it last published. */
-export function publication(ctx: Context): NonNullable<Memory['published']> {
-  const data = memberDataNow(ctx);
-  const last = ctx.mem.published;
-  if (last === undefined || !sameExceptPositions(last.data, data)) return { data, atMs: ctx.nowMs };
-  if (ctx.nowMs - last.atMs < ctx.config.loopWaitMs) return last;
-  return { data: isUnchanged(last.data, data) ? last.data : data, atMs: ctx.nowMs };
+/** The tags to publish. A member that is leaving /sync publishes `nosync`. */
+function withLeaving(ctx: Context): Pick<MemberData, 'tags'> {
+  const tags = tagsInEffect(ctx.obs.self.tags, ctx.mem.detour);
+  // Without data it needs no WAL, and `nostream` makes the others drop its slot.
+  if (isOverwritten(ctx) && ctx.obs.postgres.data.kind !== 'cluster')
+    return { tags: { ...tags, nosync: true, sync_priority: 0, nostream: true } };
+  if (isLeavingSync(ctx) || isOverwritten(ctx)) return { tags: { ...tags, nosync: true, sync_priority: 0 } };
+  return Object.keys(tags).length > 0 ? { tags } : {};
 }

@@ -1,29 +1,11 @@
 // What a member remembers and publishes about its logical slots.
-import { changed } from '../../../basics/changed.ts';
 import type { KornakCapabilities } from '../../../model/cluster.ts';
-import { jobHas } from '../../../model/job-kinds.ts';
 import type { PrimaryStatus, Slot, StandbyStatus } from '../../../model/local-postgres.ts';
 import type { SlotReport } from '../../../model/logical-slot.ts';
-import type { SlotMemory } from '../../../model/memory/slots.ts';
-import { named } from '../../../model/slot-record.ts';
 import { carriesSlots, isUsableFeedSlot } from '../../../slots/carried-slots.ts';
-import { slotStalls } from '../../../slots/idle-slots.ts';
 import type { Context } from '../../context/context.ts';
 import { slotSettingsOf } from '../slots/slot-context.ts';
-import { unusableSlots, withReadiness } from '../slots/slots-ready.ts';
-import { slotsWanted } from '../../rules/replica/copy-slots.ts';
-
-export function noteSlots(ctx: Context): SlotMemory {
-  const memory = withReadiness(ctx);
-  if (!carriesSlots(ctx.config)) return memory;
-  return changed(memory, { stalls: stallsNow(ctx), crashEnd: crashEndNow(ctx), ...copiesNow(ctx) });
-}
-
-/** Forgotten whenever the server may write more WAL, and if some of its WAL is missing. */
-function crashEndNow({ mem, obs, paused, mayWrite }: Context): SlotMemory['crashEnd'] {
-  if (paused || mayWrite || mem.walLoss !== undefined || jobHas(obs.job?.job, 'opensForWrites')) return undefined;
-  return mem.crashedWal ?? mem.slots.crashEnd;
-}
+import { slotsWanted, unusableSlots } from '../slots/slots-ready.ts';
 
 export function crashEndOf({
   view,
@@ -34,23 +16,6 @@ export function crashEndOf({
 }: Context): Pick<KornakCapabilities, 'crashEnd'> {
   const isAwaited = view?.slots?.value?.gaps.some(({ awaits }) => awaits?.member === me) === true;
   return isAwaited && crashEnd !== undefined ? { crashEnd: { timeline: crashEnd.timeline, lsn: crashEnd.lsn } } : {};
-}
-
-/** The clocks start again after a slot was given up, so that its WAL is removed before the next slot is judged. */
-function stallsNow({ primary, standby, view, obs, mem, nowMs }: Context): SlotMemory['stalls'] {
-  const { stalls } = mem.slots;
-  if (primary === undefined) return standby === undefined && obs.postgres.postmaster !== undefined ? stalls : undefined;
-  const givenUp = view?.slots?.value?.slots.filter(({ dropping }) => dropping !== undefined) ?? [];
-  const hasDropped = givenUp.some(({ name }) => named(primary.slots, name) === undefined);
-  return slotStalls(hasDropped ? undefined : stalls, primary, nowMs);
-}
-
-/** The recorded leader has originals, even if it has restarted as a standby. */
-function copiesNow({ standby, view, me }: Context): Partial<SlotMemory> {
-  const record = view?.slots?.value;
-  if (standby === undefined || record === undefined) return {};
-  const staleCopies = record.leader === me ? [] : standby.slots.filter(({ name }) => record.dropped.includes(name));
-  return { staleCopies, promotedWith: namesOf(standby.slots), carriedCopies: namesOf(record.slots) };
 }
 
 export function slotReportOf(ctx: Context): Pick<KornakCapabilities, 'slots'> {
@@ -96,6 +61,6 @@ function loadingNow(ctx: Context): readonly string[] {
   return isDue && ctx.standby !== undefined ? namesOf(slotsWanted(ctx, ctx.standby)) : [];
 }
 
-function namesOf(slots: readonly Pick<Slot, 'name'>[]): readonly string[] {
+export function namesOf(slots: readonly Pick<Slot, 'name'>[]): readonly string[] {
   return slots.map(({ name }) => name);
 }

@@ -33,3 +33,11 @@ export function cloneSource(ctx: Context, leader: string): FollowTarget | undefi
   const from = chosen === undefined ? undefined : followTarget(ctx, chosen);
   return from === undefined ? followTarget(ctx, leader) : { ...from, slot: undefined };
 }
+
+/** The replica methods of a standby cluster. They apply to every clone source. */
+export function copyMethods({ config }: Context): { readonly methods?: readonly string[] } {
+  const { standbyCluster } = config;
+  if (standbyCluster === undefined) return {};
+  const { createReplicaMethods } = standbyCluster;
+  return { methods: createReplicaMethods.length === 0 ? ['basebackup'] : createReplicaMethods };
+}

@@ -7,6 +7,7 @@ import type { CloneTurn } from '../../../model/memory/repair.ts';
 import { isNeverSync } from '../../../model/sync-tags.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import { streamsWithoutRepair } from '../members/streaming.ts';
 
 /** Members that ask at the same moment see each other within this time. */
 const SETTLE_MS = 2_000;
@@ -19,10 +20,6 @@ export type TurnVerdict =
 
 function otherReplicas({ view, me, leader }: Context): readonly Member[] {
   return (view?.members ?? []).filter(({ name }) => name !== me && name !== leader?.name);
-}
-
-function isStreaming({ data }: Member): boolean {
-  return data.state === 'running' && data.replicationState === 'streaming' && data.kornak?.healing === undefined;
 }
 
 /** The member has begun its clone, or has asked at the same time and comes first by name. */
@@ -52,7 +49,7 @@ function turnOf({ obs, nowMs }: Context, before: CloneTurn, { name, data }: Memb
 /** Diverged data, or a clone that has never streamed, is not worth keeping in service. */
 function mayBeLastCopy({ mem }: Context, cause: Reclone['cause'], others: readonly Member[]): boolean {
   if (cause === 'refused' || mem.unprovenClones > 0) return false;
-  return others.length > 0 && !others.some((member) => isStreaming(member));
+  return others.length > 0 && !others.some((member) => streamsWithoutRepair(member));
 }
 
 /**

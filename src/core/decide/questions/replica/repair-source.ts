@@ -1,8 +1,11 @@
 import { isDemotedForSwitch } from '../../../model/cluster-switch.ts';
+import type { Recorded } from '../../../model/healing.ts';
 import type { FollowTarget } from '../../../model/job.ts';
-import { judgeDivergence, type LocalEnd } from '../../../recovery/divergence.ts';
+import { judgeDivergence, type LocalEnd, localEndOf } from '../../../recovery/divergence.ts';
 import { type Context, followTarget, isLeaderSource, memberOf } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
 import { remoteToFollow } from '../../context/standby-cluster.ts';
+import { isAdvancing } from '../server/progress.ts';
 import { isLeaderStandby, leaderLine, rewindSourceReady } from './leader-line.ts';
 
 /** The server whose history the local data must match: the leader, or the remote cluster for a standby leader. */
@@ -88,4 +91,32 @@ function ofStandby(ctx: Context, { name, serves }: RepairSource, local: LocalEnd
     kind: 'ask',
     why: `the local data is on timeline ${local.position.timeline}, and ${name} is on ${timeline ?? 'an unknown timeline'}`,
   };
+}
+
+/** The divergence record, if it was made against the current upstream. */
+export function recordedHere(ctx: Context): Recorded | undefined {
+  const { recorded } = ctx.mem;
+  const source = remoteToFollow(ctx)?.member ?? ctx.leader?.name;
+  return recorded?.leader === source ? recorded : undefined;
+}
+
+/** A diverged standby never accepts connections, so its position is read from pg_control. */
+function divergedByControl(ctx: Context): string | undefined {
+  const { postgres } = ctx.obs;
+  if (postgres.data.kind !== 'cluster' || postgres.sql.kind === 'seen' || recordedHere(ctx)?.verdict === 'none')
+    return undefined;
+  const { control } = postgres.data;
+  const line = leaderLine(ctx);
+  const local = control.state === 'in archive recovery' ? localEndOf(control) : undefined;
+  if (local === undefined || line === undefined) return undefined;
+  const verdict = judgeDivergence(local, line);
+  return verdict.kind === 'diverged' ? verdict.why : undefined;
+}
+
+/** Why a starting standby will never accept connections; undefined if it still may. */
+export function whyStartCannotFinish(ctx: Context, forMs: number): string | undefined {
+  if (forMs < LIMITS.walGoneMs || isAdvancing(ctx) || repairSource(ctx)?.serves !== true) return undefined;
+  const { trouble } = ctx.obs.postgres;
+  if (trouble?.kind === 'walRemoved' || trouble?.kind === 'diverged') return trouble.text;
+  return divergedByControl(ctx);
 }

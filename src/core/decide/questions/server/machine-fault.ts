@@ -1,19 +1,10 @@
 // A primary whose machine fails every new session, as when it cannot fork, hands over in a clean switchover (rule H40). Its open
 // sessions still work, so it is neither killed nor published as unfit. A storm of connections has the same effect and would follow
 // the clients to each successor, so the members tell each other about such a handover, and none repeats it for a while.
-import type { KornakCapabilities, Member } from '../../../model/cluster.ts';
-import type { Memory } from '../../../model/memory.ts';
+import type { KornakCapabilities } from '../../../model/cluster.ts';
 import type { Unfit } from '../../../model/memory/server.ts';
-import { blocksCommits, runningMembers } from '../../../topology/possible-standby.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-
-/** The latest such handover that any member reports. Each one times it on its own clock, from when it first learned of it. */
-export function noteMachineHandover({ view, mem, nowMs }: Context): Memory['machineHandover'] {
-  const known = mem.machineHandover;
-  const term = (view?.members ?? []).reduce((most, { data }) => Math.max(most, data.kornak?.handedOver ?? 0), 0);
-  return term > (known?.term ?? 0) ? { term, sinceMs: nowMs } : known;
-}
 
 /** The field for this member's key. Every member repeats it, so that it outlasts the restart of any agent. */
 export function machineHandoverReport({ mem, nowMs }: Context): Pick<KornakCapabilities, 'handedOver'> {
@@ -29,12 +20,4 @@ export function machineFault(ctx: Context): Unfit | undefined {
   if (machineHandoverReport(ctx).handedOver !== undefined) return undefined;
   const why = `every new session fails: ${fault.why}`;
   return { kind: 'failing', why, canShutDown: true, check: 'sessions', isMachineFault: true };
-}
-
-/** This member may not start again, so in strict mode the successor needs another standby. */
-export function couldCommitWithoutMe({ view, config, me }: Context, successor: Member): boolean {
-  const standbys = (view === undefined ? [] : runningMembers(view)).filter(
-    ({ name, data }) => name !== me && data.replicationState === 'streaming',
-  );
-  return !blocksCommits(successor, standbys, config);
 }

@@ -1,34 +1,13 @@
 // Both sides of a successor check. The leader asks in its member key, and each standby answers in its own once it has replayed
 // the WAL that may carry the fault.
-import { changed } from '../../../basics/changed.ts';
-import { leaderMember } from '../../../layout/decode-cluster.ts';
 import type { KornakCapabilities } from '../../../model/cluster.ts';
-import { type Lsn, LSN_ZERO, maxLsn } from '../../../model/lsn.ts';
+import type { Lsn } from '../../../model/lsn.ts';
 import type { Memory } from '../../../model/memory.ts';
 import type { Plan } from '../../../model/plan.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { machineFault } from './machine-fault.ts';
 import { missingVolume } from './own-fitness.ts';
-import { essentialVolumes, rejectedAgent, unfitOf } from './unfit.ts';
-
-/** The leader's check. It keeps its id for as long as the fault lasts. */
-export function noteAskedCheck(ctx: Context): Memory['askedCheck'] {
-  const { held, paused, view, mem } = ctx;
-  const kind =
-    held === undefined || paused ? undefined : (rejectedAgent(ctx) ?? unfitOf(ctx) ?? machineFault(ctx))?.check;
-  if (kind === undefined) return undefined;
-  return mem.askedCheck?.kind === kind ? mem.askedCheck : view && { id: view.revision, kind };
-}
-
-/** Another member's check, with the end of the WAL when this standby first saw it. */
-export function noteOpenCheck({ view, standby, mem, me }: Context): Memory['openCheck'] {
-  const leader = view && leaderMember(view);
-  const check = leader?.name === me ? undefined : leader?.data.kornak?.successorCheck;
-  if (check === undefined || standby === undefined) return undefined;
-  if (mem.openCheck?.id === check.id) return changed(mem.openCheck, check);
-  return { ...check, lsn: maxLsn(standby.receivedLsn, leader?.data.xlogLocation ?? LSN_ZERO) };
-}
+import { essentialVolumes } from './unfit.ts';
 
 /** A standby that is cut off may never get the rest of the WAL, because the leader's fault can also reject its login. */
 function dueLsn({ standby }: Context, lsn: Lsn): Lsn {

@@ -1,15 +1,8 @@
 // Detects what prevents the local PostgreSQL from serving as primary, and finds healthier members.
-import { bytesBehind, clusterTimeline } from '../../../election/remembered.ts';
-import { containsName, unionOf } from '../../../election/union.ts';
-import type { ClusterView, Member } from '../../../model/cluster.ts';
-import { drawbackOf, needsReindex } from '../../../model/fitness.ts';
 import type { VolumeHealth } from '../../../model/health.ts';
 import { jobHas } from '../../../model/job-kinds.ts';
-import { LSN_ZERO, type WalPosition } from '../../../model/lsn.ts';
 import type { Unfit } from '../../../model/memory/server.ts';
 import { known } from '../../../model/seen.ts';
-import { SUCCESSOR_CHECK_CAPABILITY } from '../../../model/successor-check.ts';
-import { isNeverLeader } from '../../../model/tags.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import { failingSessions, lostFilesProblem, mayRefillVolumes, missingVolume } from './own-fitness.ts';
@@ -137,72 +130,4 @@ export function walFreeMiB(ctx: Context): number | undefined {
 export function walRoomMiB(ctx: Context): number | undefined {
   const free = walFreeMiB(ctx);
   return free === undefined ? undefined : Math.max(free, Math.floor((ctx.obs.postgres.health.walRoomBytes ?? 0) / MIB));
-}
-
-/** Members that could be promoted, have published no health problem, and do not share this one. A last resort comes last. */
-export function betterOff(ctx: Context, unfit: Unfit): readonly Member[] {
-  const { view } = ctx;
-  if (view === undefined) return [];
-  const members = view.members.filter((member) => isFreeOf(ctx, unfit, member));
-  const fit = members
-    .filter((member) => couldLead(ctx, view, member) && hasRoom(ctx, unfit, member))
-    .toSorted((a, b) => drawbackOf(a.data) - drawbackOf(b.data));
-  const union = unionOf(view);
-  if (union.length === 0) return fit;
-  const isVoter = ({ name }: Member): boolean => union.some((voter) => voter.toLowerCase() === name.toLowerCase());
-  const voting = members.filter((member) => member.name !== ctx.me && isUp(view, member) && isVoter(member));
-  return voting.length > view.sync.value.quorum ? fit.filter(isVoter) : [];
-}
-
-/** A member's key says nothing about WAL that it has yet to replay, so a leader needs an answer to its check. Older agents give none. */
-function isFreeOf(
-  { held, mem, obs }: Context,
-  { check, isMachineFault }: Unfit,
-  { data: { kornak } }: Member,
-): boolean {
-  if (check === undefined || held === undefined) return true;
-  if (check === 'sessions' && obs.postgres.health.server.fault?.isInherited === true) return false;
-  if (kornak?.can.includes(SUCCESSOR_CHECK_CAPABILITY) !== true) return isMachineFault !== true;
-  return mem.askedCheck !== undefined && kornak.passedCheck === mem.askedCheck.id;
-}
-
-/** A reinit shows as `creating replica` from the request on, but a synchronous standby keeps running while it may be needed. */
-function isUp({ sync }: ClusterView, { name, data: { state, xlogLocation } }: Member): boolean {
-  if (state !== 'creating replica') return state === 'running';
-  return xlogLocation !== undefined && containsName(sync.value.voters, name);
-}
-
-function couldLead(ctx: Context, view: ClusterView, member: Member): boolean {
-  const { name, data } = member;
-  if (name === ctx.me || !isUp(view, member) || ['primary', 'uninitialized'].includes(data.role)) return false;
-  if (isNeverLeader(data.tags) || needsReindex(data) || data.kornak?.unfit !== undefined) return false;
-  if (unionOf(view).length > 0 || streamsClosely(ctx, view, name)) return true;
-  return isWithinLag(ctx, view, { timeline: data.timeline, lsn: data.xlogLocation });
-}
-
-/**
- * Uses pg_stat_replication, because a published position can be `loop_wait` old, which is far behind on a busy server.
- */
-function streamsClosely(ctx: Context, view: ClusterView, name: string): boolean {
-  const lsn = ctx.primary?.senders.find((sender) => sender.name === name && sender.state === 'streaming')?.flushLsn;
-  return lsn !== undefined && isWithinLag(ctx, view, { timeline: ctx.primary?.timeline, lsn });
-}
-
-/** Takes the timeline into account: a diverged member may have a high LSN but little of this leader's WAL. */
-export function isWithinLag(
-  { config }: Context,
-  view: ClusterView,
-  {
-    timeline = clusterTimeline(view),
-    lsn = LSN_ZERO,
-  }: { readonly [Part in keyof WalPosition]: WalPosition[Part] | undefined },
-): boolean {
-  return bytesBehind(view, { timeline, lsn }) <= BigInt(config.maximumLagOnFailoverBytes);
-}
-
-/** If the disk is full, the other member must be known to have more free space. */
-function hasRoom(ctx: Context, unfit: Unfit, { data }: Member): boolean {
-  if (unfit.kind !== 'full') return true;
-  const theirs = data.kornak?.walFreeMiB ?? 0;
-  return theirs >= LIMITS.roomMiB && theirs > (walFreeMiB(ctx) ?? 0);
 }

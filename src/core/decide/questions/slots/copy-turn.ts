@@ -7,15 +7,15 @@ import { isNeverSync } from '../../../model/sync-tags.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
 import type { SyncInput } from '../../../sync/sync-move.ts';
 import { isNostream, whomToFollow } from '../../../topology/whom-to-follow.ts';
-import { leaveSyncFirst } from '../../actions/leave-sync.ts';
-import type { Context, Ruling } from '../../context/context.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import { runsAndStreams } from '../members/streaming.ts';
 
 function otherReplicas({ topology, me }: Context): readonly Member[] {
   return topology.members.filter(({ name }) => name !== me && name !== topology.leader);
 }
 
-function isVoter({ view }: Context, name: string): boolean {
+export function isListedStandby({ view }: Context, name: string): boolean {
   return containsName(view?.sync.value.voters ?? [], name);
 }
 
@@ -23,28 +23,24 @@ function loadingOf({ data }: Member): readonly string[] {
   return data.kornak?.slots?.loading ?? [];
 }
 
-function streams({ data }: Member): boolean {
-  return data.state === 'running' && data.replicationState === 'streaming';
-}
-
 /** The other replicas that could be a synchronous standby and take over. */
-function substitutes(ctx: Context): readonly Member[] {
+export function substitutes(ctx: Context): readonly Member[] {
   const { config, topology } = ctx;
   const policy = sitePolicyOf(config.synchronousCrossSite, siteOf(topology.members, topology.leader));
   return otherReplicas(ctx)
-    .filter((member) => streams(member) && whomToFollow(topology, member.name) === topology.leader)
+    .filter((member) => runsAndStreams(member) && whomToFollow(topology, member.name) === topology.leader)
     .filter(({ data }) => !isNeverSync(data.tags) && !isNeverLeader(data.tags) && data.kornak?.unfit === undefined)
     .filter(({ data }) => allowsSite(policy, data.site));
 }
 
 function goesFirst(ctx: Context, member: Member): boolean {
   const { name, data } = member;
-  if (!streams(member)) {
+  if (!runsAndStreams(member)) {
     const isOnItsWay = ['restarting', 'starting', 'running'].includes(data.state) && data.kornak?.healing === undefined;
     return loadingOf(member).length > 0 || (isOnItsWay && !isNostream(ctx.topology, name));
   }
   if (loadingOf(member).length === 0) return false;
-  return isVoter(ctx, name) === isVoter(ctx, ctx.me) ? name < ctx.me : isVoter(ctx, ctx.me);
+  return isListedStandby(ctx, name) === isListedStandby(ctx, ctx.me) ? name < ctx.me : isListedStandby(ctx, ctx.me);
 }
 
 /** Why it is not this member's turn. `dueMs` is when it began to publish that it wants to restart. */
@@ -56,20 +52,6 @@ export function whyNotMyTurn(ctx: Context, dueMs: number): string | undefined {
   if (first !== undefined) return `${first.name} goes first`;
   const isUnprotected = ctx.config.synchronousMode !== 'off' && ctx.view?.sync.value.voters.length === 0;
   return isUnprotected && substitutes(ctx).length > 0 ? 'the cluster has no synchronous standby yet' : undefined;
-}
-
-/** Keeps a synchronous standby running until it has left /sync. Without a spare it stays there, and commits wait for its restart. */
-export function awaitReplacement(ctx: Context, what: string): Ruling | undefined {
-  if (!isVoter(ctx, ctx.me) || substitutes(ctx).length < ctx.config.synchronousNodeCount) return undefined;
-  const copyTurnMs = ctx.mem.slots.copyTurnMs ?? ctx.nowMs;
-  // A quorum already includes the spare. Otherwise the leader may keep this member, for example because of its site.
-  if (ctx.config.synchronousMode === 'quorum' || ctx.nowMs - copyTurnMs > LIMITS.copyReplaceMs)
-    return leaveSyncFirst(ctx, what);
-  return {
-    why: `${what}: waiting for another replica to become the synchronous standby`,
-    memory: { slots: { ...ctx.mem.slots, copyTurnMs } },
-    wakeInMs: LIMITS.nudgeMs,
-  };
 }
 
 /**

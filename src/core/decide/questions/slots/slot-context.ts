@@ -2,24 +2,15 @@ import { slotNameOf } from '../../../basics/slot-name.ts';
 import { NO_STATUS } from '../../../layout/status-key.ts';
 import { isDemotedForSwitch } from '../../../model/cluster-switch.ts';
 import type { ClusterStatus, ClusterView } from '../../../model/cluster.ts';
-import type { FollowTarget } from '../../../model/job.ts';
+import { NO_SLOT_RECORD, type SlotRecord } from '../../../model/slot-record.ts';
 import type { DynamicConfig } from '../../../settings/dynamic-config.ts';
 import { isStandbyCluster } from '../../../settings/is-standby-cluster.ts';
-import { followedRecord, withCarriedSlots } from '../../../slots/carried-slots.ts';
-import { nextRecord, slotFates } from '../../../slots/next-record.ts';
+import { followedRecord, isFeedSlot, withCarriedSlots } from '../../../slots/carried-slots.ts';
+import { nextRecord, type RecordInput, slotFates } from '../../../slots/next-record.ts';
 import type { SlotInput } from '../../../slots/plan-slots.ts';
 import { type SlotContext, wantedSlots } from '../../../slots/wanted-slots.ts';
-import { whomToFollow } from '../../../topology/whom-to-follow.ts';
-import { type Context, followTarget } from '../../context/context.ts';
-import { leadsStandby, remoteToFollow } from '../../context/standby-cluster.ts';
-import { recordInputOf } from '../../tasks/record-task.ts';
-
-/** The upstream and slot that this member should stream from; undefined if there is none or its address is unknown. */
-export function targetToFollow(ctx: Context): FollowTarget | undefined {
-  if (leadsStandby(ctx)) return remoteToFollow(ctx);
-  const name = whomToFollow(ctx.topology, ctx.me);
-  return name === undefined ? undefined : followTarget(ctx, name);
-}
+import type { Context } from '../../context/context.ts';
+import { walRoomMiB } from '../server/unfit.ts';
 
 /** The settings with the carried slots. A primary does not wait for its own record, or it would re-create a slot that is gone. */
 export function slotSettingsOf(ctx: Context): DynamicConfig {
@@ -91,4 +82,38 @@ export function slotInputOf(ctx: Context, keepsAll: boolean): SlotInput | undefi
     fates: fatesOf(ctx),
     broken: ctx.obs.postgres.brokenSlots ?? {},
   };
+}
+
+/** Undefined unless this member is a primary that has, or has had, logical slots. */
+export function recordInputOf(ctx: Context): RecordInput | undefined {
+  const { view, primary, me, config, nowMs } = ctx;
+  if (view === undefined || primary === undefined) return undefined;
+  if (view.slots === undefined && !primary.slots.some(isFeedSlot)) return undefined;
+  const stored = view.slots?.value ?? NO_SLOT_RECORD;
+  return {
+    stored,
+    me,
+    primary,
+    config,
+    nowMs,
+    memory: ctx.mem.slots,
+    wasHandedOver: wasHandedOver(view, stored),
+    evidence: view,
+    freeBytes: freeBytes(ctx, view),
+    wallAt: ctx.obs.wallAt,
+  };
+}
+
+function wasHandedOver({ last: { value: last }, term }: ClusterView, stored: SlotRecord): boolean {
+  const from = term.value?.from;
+  if (last?.final !== true || last.name !== stored.leader || from === undefined) return false;
+  return from.timeline === last.timeline && from.lsn >= last.lsn;
+}
+
+/** Copies retain as much WAL on the replicas. One replica that runs out of space is no reason to end a feed, but all of several are. */
+function freeBytes(ctx: Context, { members }: ClusterView): number {
+  const replicas = members
+    .filter(({ name }) => name !== ctx.me)
+    .map(({ data }) => data.kornak?.walRoomMiB ?? data.kornak?.walFreeMiB ?? Infinity);
+  return Math.min(walRoomMiB(ctx) ?? Infinity, replicas.length < 2 ? Infinity : Math.max(...replicas)) * 2 ** 20;
 }

@@ -1,13 +1,8 @@
 import type { FailoverRequest } from '../../../model/cluster.ts';
 import { REPLAY_WAIT_MS } from '../../../model/readiness.ts';
-import { epochMsOf } from '../../../model/timestamp.ts';
+import { scheduledMs } from '../../../model/timestamp.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-
-/** In milliseconds since the epoch. Undefined if the request is immediate or its time is invalid. */
-export function scheduledMs({ scheduledAt }: FailoverRequest): number | undefined {
-  return scheduledAt === undefined ? undefined : epochMsOf(scheduledAt);
-}
 
 /** Whether a request is due. */
 export function dueOf(ctx: Context, request: FailoverRequest): 'now' | 'later' | 'stale' {

@@ -1,4 +1,6 @@
 // Whether this member's WAL can be trusted in an election, and what it publishes about that.
+import type { Problem } from '../../../../errors/problem.ts';
+import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { slotNameOf } from '../../../basics/slot-name.ts';
 import { holdsEverything } from '../../../election/remembered.ts';
 import { containsName, currentVotes, unionOf } from '../../../election/union.ts';
@@ -6,7 +8,8 @@ import { confirmedPosition, highest, lacksRecord } from '../../../election/wal-e
 import type { ClusterView, KornakCapabilities } from '../../../model/cluster.ts';
 import { hasLostFiles } from '../../../model/fitness.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
-import type { WalPosition } from '../../../model/lsn.ts';
+import { lsnToText, positionToText, type WalPosition } from '../../../model/lsn.ts';
+import type { WalLoss } from '../../../model/memory/wal.ts';
 import { predatesRestore } from '../../../model/restore.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
 import type { WalReport } from '../../../model/wal-report.ts';
@@ -118,4 +121,8 @@ function reportOfStandby(ctx: Context, standby: StandbyStatus): WalReport | unde
     state: shortfallOf(ctx, view, standby) === undefined ? 'unverified' : 'incomplete',
     end: positionOf(standby),
   };
+}
+
+export function lossProblem({ end, flushed }: WalLoss): Problem {
+  return REPLICATION_ERRORS.primaryLostWal({ end: lsnToText(end.lsn), flushed: positionToText(flushed) });
 }

@@ -3,29 +3,22 @@ import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { slotNameOf } from '../../../basics/slot-name.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
 import type { FollowTarget } from '../../../model/job.ts';
-import { healing, isVoter } from '../../actions/healing.ts';
+import { healing } from '../../actions/healing.ts';
 import { leaveSyncForRepair } from '../../actions/leave-sync.ts';
 import { releaseStep } from '../../actions/release.ts';
+import { settingsGiven, settingsWith } from '../../actions/settings.ts';
 import { takeOverOf } from '../../actions/take-over.ts';
 import { disposalOf, keepForOperator, setAsideStep } from '../../actions/unrewindable.ts';
-import {
-  type Context,
-  isLeaderSource,
-  isTagged,
-  type Rule,
-  type Ruling,
-  settingsGiven,
-  settingsWith,
-  startJob,
-} from '../../context/context.ts';
+import { missingConfigWrite } from '../../actions/write-config.ts';
+import { type Context, isLeaderSource, isTagged } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, asWarning, asDebug, withHint } from '../../context/ruling.ts';
+import { asDebug, asError, asWarning, type Rule, type Ruling, startJob, withHint } from '../../context/ruling.ts';
 import { leadsStandby } from '../../context/standby-cluster.ts';
+import { watchdogLacks } from '../../questions/lease/watchdog.ts';
 import { isFailoverPossible } from '../../questions/members/could-lead.ts';
-import { cloneSource } from '../../questions/replica/clone-source.ts';
-import { watchdogLacks } from '../lease/watchdog.ts';
-import { copyMethods } from './copy-cluster.ts';
-import { isSystemId, reportConfig } from './identity.ts';
+import { isVoter } from '../../questions/members/sync-standbys.ts';
+import { cloneSource, copyMethods } from '../../questions/replica/clone-source.ts';
+import { isSystemId } from '../../questions/server/system-id.ts';
 
 function requestId(ctx: Context): number | undefined {
   return ctx.obs.requests.find((request) => request.kind === 'bootstrap')?.id ?? ctx.mem.bootstrapRequest;
@@ -167,7 +160,7 @@ function keepBootstrapServer(ctx: Context): Ruling | undefined {
   const lock = firstLock(ctx, view, primary.timeline);
   // The settings may have changed while the bootstrap was running.
   const apply = { kind: 'applySettings', settings: settingsWith(ctx, undefined) } as const;
-  return reportConfig(ctx) ?? { ...lock, steps: [apply, ...(lock.steps ?? [])], memory: settingsGiven(ctx) };
+  return missingConfigWrite(ctx) ?? { ...lock, steps: [apply, ...(lock.steps ?? [])], memory: settingsGiven(ctx) };
 }
 
 /** A cluster restored from a backup may be on a later timeline. No other member has that timeline. */

@@ -3,12 +3,14 @@ import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { unfinishedSwitch } from '../../../model/cluster-switch.ts';
 import type { FollowTarget } from '../../../model/job.ts';
 import { absentMember } from '../../../stop/obstacles.ts';
+import { settingsWith } from '../../actions/settings.ts';
 import { takeOverOf } from '../../actions/take-over.ts';
-import { type Context, isTagged, type Rule, type Ruling, settingsWith, startJob } from '../../context/context.ts';
+import { type Context, isTagged } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, asWarning, withHint } from '../../context/ruling.ts';
+import { asError, asWarning, type Rule, type Ruling, startJob, withHint } from '../../context/ruling.ts';
 import { remoteTarget } from '../../context/standby-cluster.ts';
-import { isSystemId } from './identity.ts';
+import { copyMethods } from '../../questions/replica/clone-source.ts';
+import { isSystemId } from '../../questions/server/system-id.ts';
 
 function isMine({ view, me }: Context): boolean {
   return view?.initialize.value === '' && view.bootstrapper === me;
@@ -107,14 +109,6 @@ function copy(ctx: Context): Ruling | undefined {
 /** pg_basebackup retains the WAL that it needs with its own temporary slot. */
 function unslotted(from: FollowTarget): FollowTarget {
   return { ...from, slot: undefined };
-}
-
-/** The replica methods of a standby cluster. They apply to every clone source. */
-export function copyMethods({ config }: Context): { readonly methods?: readonly string[] } {
-  const { standbyCluster } = config;
-  if (standbyCluster === undefined) return {};
-  const { createReplicaMethods } = standbyCluster;
-  return { methods: createReplicaMethods.length === 0 ? ['basebackup'] : createReplicaMethods };
 }
 
 /** Only this member has the finished copy, so it acquires the leader lock before it starts PostgreSQL. */

@@ -7,9 +7,9 @@ import type { Sender, Slot } from '../../../model/local-postgres.ts';
 import { isTableSyncSlot } from '../../../model/logical-slot.ts';
 import { carriesSlots } from '../../../slots/carried-slots.ts';
 import { isIgnored } from '../../../slots/plan-slots.ts';
-import type { Context, Rule, Ruling } from '../../context/context.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asWarning } from '../../context/ruling.ts';
+import { asWarning, type Rule, type Ruling } from '../../context/ruling.ts';
 import { hasUnlistedSlots } from '../../questions/slots/slot-context.ts';
 
 function unmanagedSlots(

@@ -1,15 +1,9 @@
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
-import { isRecord } from '../../../basics/json-record.ts';
-import type { ClusterView } from '../../../model/cluster.ts';
-import { type Context, type Rule, type Ruling, startJob } from '../../context/context.ts';
+import { missingConfigWrite } from '../../actions/write-config.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, withHint } from '../../context/ruling.ts';
-
-const SYSTEM_ID = /^\d{10,}$/;
-
-export function isSystemId(value: string | undefined): value is string {
-  return value !== undefined && SYSTEM_ID.test(value);
-}
+import { asError, type Rule, type Ruling, startJob, withHint } from '../../context/ruling.ts';
+import { isSystemId, localSystemId } from '../../questions/server/system-id.ts';
 
 /** This cluster name has never had a leader, and has no other members. */
 function isUnusedName({ view, me, leader, held }: Context): boolean {
@@ -41,11 +35,6 @@ function refusedLogin(ctx: Context): Ruling | undefined {
 export const LOGIN_RULES: readonly Rule[] = [
   { id: 'G05', title: "exit when PostgreSQL refuses the agent's login", match: refusedLogin },
 ];
-
-export function localSystemId(ctx: Context): string | undefined {
-  const { data } = ctx.obs.postgres;
-  return data.kind === 'cluster' ? data.control.systemId : undefined;
-}
 
 function refuseForeignData(ctx: Context): Ruling | undefined {
   const mine = localSystemId(ctx);
@@ -96,37 +85,8 @@ function claimName(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A cluster that Kornak initializes has failsafe mode on and replaces slow standbys, unless the configuration file says otherwise. */
-function initialConfig(ctx: Context, view: ClusterView): Readonly<Record<string, unknown>> {
-  const { initialConfig: given } = ctx.obs.self;
-  const isNew = view.initialize.value === '' && view.bootstrapper === ctx.me;
-  if (!isNew) return given;
-  const { failsafe_mode = true } = given;
-  const kornak = given['kornak'] ?? {};
-  return { ...given, failsafe_mode, kornak: isRecord(kornak) ? { replace_slow_standby: true, ...kornak } : kornak };
-}
-
-/**
- * Re-creates a missing /config. One with invalid settings is left for the operator, and the last valid one stays in
- * effect.
- */
-export function reportConfig(ctx: Context): Ruling | undefined {
-  const { view, mem } = ctx;
-  if (view === undefined || view.config.raw !== undefined) return undefined;
-  if (ctx.obs.postgres.data.kind !== 'cluster') return undefined;
-  if (ctx.held === undefined && ctx.leader !== undefined) return undefined;
-  // The damaged key may have held a pause, so only a member that knows its last value rewrites it.
-  if (view.config.revision !== 0 && mem.lastConfig === undefined) return undefined;
-  const value = mem.lastConfig?.raw ?? initialConfig(ctx, view);
-  return {
-    why: 'writing /config from the current configuration, because it is missing or not a JSON object',
-    steps: [{ kind: 'writeConfig', value, revision: view.config.revision }],
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
 export const IDENTITY_RULES: readonly Rule[] = [
   { id: 'G10', title: 'refuse data that belongs to another cluster', match: refuseForeignData },
   { id: 'G20', title: 'write the system identifier to etcd', match: claimName },
-  { id: 'G30', title: 'write the configuration to etcd', match: reportConfig },
+  { id: 'G30', title: 'write the configuration to etcd', match: missingConfigWrite },
 ];

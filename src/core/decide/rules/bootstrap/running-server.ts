@@ -4,11 +4,11 @@ import type { Problem } from '../../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
 import { takeOverOf } from '../../actions/take-over.ts';
-import type { Context, Rule, Ruling } from '../../context/context.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, withHint } from '../../context/ruling.ts';
-import { watchdogLacks } from '../lease/watchdog.ts';
-import { isSystemId, localSystemId } from './identity.ts';
+import { asError, type Rule, type Ruling, withHint } from '../../context/ruling.ts';
+import { watchdogLacks } from '../../questions/lease/watchdog.ts';
+import { isSystemId, localSystemId } from '../../questions/server/system-id.ts';
 
 function isUnmanaged({ obs, paused }: Context): boolean {
   const { self, postgres, lease, guard } = obs;

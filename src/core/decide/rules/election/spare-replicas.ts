@@ -1,27 +1,18 @@
 // Keeps the replicas outside /sync from diverging when a silent leader is replaced (docs/availability/pauses.md). One that is ahead of the
 // winner would need a rewind, just when the new primary needs it as its synchronous standby.
-import { containsName, unionOf } from '../../../election/union.ts';
 import type { ClusterView, Member } from '../../../model/cluster.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import { comparePositions, positionToText } from '../../../model/lsn.ts';
-import type { Memory } from '../../../model/memory.ts';
 import type { CatchUp, Suspicion } from '../../../model/memory/election.ts';
 import { sameUpstream } from '../../../topology/upstream.ts';
-import {
-  type Context,
-  followTarget,
-  memberOf,
-  type Rule,
-  type Ruling,
-  settingsWith,
-  startJob,
-} from '../../context/context.ts';
-import { LIMITS } from '../../context/limits.ts';
-import { RELOADS_UPSTREAM } from '../../questions/election/may-win.ts';
-import { hasAutomaticElections } from '../../questions/election/revocable.ts';
+import { settingsWith } from '../../actions/settings.ts';
+import { type Context, followTarget } from '../../context/context.ts';
+import { LIMITS, RELOADS_UPSTREAM } from '../../context/limits.ts';
+import { type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { mayStream } from '../../questions/election/own-vote.ts';
 import { vacant, type Vacant } from '../../questions/election/vacant.ts';
+import { isSpare } from '../../questions/members/sync-standbys.ts';
 import type { WalSource } from '../../questions/wal/wal-sources.ts';
-import { mayStream } from '../server/down.ts';
 
 /** A replica that has received WAL more recently knows that the leader is alive. */
 const SILENT_MS = 300;
@@ -33,10 +24,6 @@ const CATCH_UP_POLL_MS = 40;
 const BACKLOG_BYTES_MAX = 1_048_576n;
 /** A standby's key can outlive its suspicion, so a replica stays disconnected for at most this long. */
 const DISCONNECTED_MS = 3_000;
-
-function isSpare(view: ClusterView, name: string): boolean {
-  return !containsName(unionOf(view), name);
-}
 
 /** The running replicas outside /sync that streamed from this leader until it fell silent. Any other may have a different history. */
 function sparesOf({ mem: { streamingPeers }, leader }: Context, view: ClusterView): readonly Member[] {
@@ -105,14 +92,6 @@ function startCatchUp(ctx: Context, it: Vacant, suspicion: Suspicion): Ruling | 
     memory: { suspicion: { ...suspicion, catchUp } },
     wakeInMs: CATCH_UP_POLL_MS,
   };
-}
-
-/** Since when a synchronous standby has reported that it suspects the leader. Only replicas outside /sync keep this time. */
-export function noteReportedSuspicion(ctx: Context): Memory['suspicionReportedMs'] {
-  const { view, leader, me, mem, nowMs } = ctx;
-  if (view === undefined || leader === undefined || !hasAutomaticElections(ctx)) return undefined;
-  const isReported = view.sync.value.voters.some((name) => memberOf(ctx, name)?.data.kornak?.suspects === leader.term);
-  return isReported && isSpare(view, me) ? (mem.suspicionReportedMs ?? nowMs) : undefined;
 }
 
 function isUpstreamSilent(ctx: Context, leader: string, { upstream, receiver, serverVersion }: StandbyStatus): boolean {

@@ -1,58 +1,11 @@
-import { HA_ERRORS } from '../../../../errors/ha.ts';
-import { unlistedText } from '../../../election/unlisted.ts';
+import { containsName, unionOf } from '../../../election/union.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
-import { takeOverAgain } from '../../actions/take-over.ts';
-import type { Context, HeldLease, Rule, Ruling } from '../../context/context.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { areOldGrantsVoid } from '../../questions/election/handover.ts';
-import { vacant } from '../../questions/election/vacant.ts';
-import { boundMs, failsafeListed, wasKornakTerm, whyNotAgain } from '../../questions/lease/failsafe.ts';
-import { leaseVerdict } from '../../questions/lease/verdict.ts';
-
-/** A primary within its lease deadline whose leader key is gone, while no other member has led since. */
-function keyless(ctx: Context): { readonly held: HeldLease; readonly view: ClusterView } | undefined {
-  const { held, view } = ctx;
-  if (held === undefined || ctx.primary === undefined || view === undefined) return undefined;
-  if (ctx.leader !== undefined || view.revision < held.term || held.unguarded) return undefined;
-  return ctx.config.failsafeMode && whyNotAgain(ctx, held, view) === undefined ? { held, view } : undefined;
-}
-
-/** The lease keeper checks with etcd, and continues if the lease was ended early. */
-function isKeptOn(ctx: Context): boolean {
-  const verdict = leaseVerdict(ctx, ctx);
-  return verdict.kind === 'renew' && verdict.failsafe?.mayOutliveLease === true;
-}
-
-/** The key expired in failsafe mode, or etcd ended its lease early. If it was deleted by hand, the lease keeper fences instead. */
-function leadAgain(ctx: Context): Ruling | undefined {
-  const it = keyless(ctx);
-  if (it === undefined) return undefined;
-  const { held, view } = it;
-  const { failsafeSinceMs } = held;
-  if (failsafeSinceMs === undefined && !isKeptOn(ctx)) return undefined;
-  if (failsafeSinceMs === undefined && held.isEnded !== true)
-    return { why: 'the leader lock is gone; checking its lease in etcd', wakeInMs: LIMITS.paceMs };
-  const after = failsafeSinceMs === undefined ? 'etcd ended its lease early' : 'an etcd outage';
-  return {
-    why: `the leader lock is gone after ${after}; acquiring it again while PostgreSQL keeps serving`,
-    level: 'DEBUG',
-    steps: [{ kind: 'takeKey', takeOver: takeOverAgain(ctx, view) }],
-    events: [
-      {
-        kind: 'leader.acquired',
-        text: `${ctx.me} is acquiring the leader lock again after ${after}`,
-        evidence: { reign: held.term, carriedMs: ctx.nowMs - (failsafeSinceMs ?? ctx.nowMs) },
-      },
-    ],
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
-export const LEAD_AGAIN: Rule = {
-  id: 'F25',
-  title: 're-create the leader key after etcd has dropped it',
-  match: leadAgain,
-};
+import type { Rule, Ruling } from '../../context/ruling.ts';
+import { boundMs } from '../../questions/election/grants.ts';
+import { areOldGrantsVoid, deferralMs, isHandedOver } from '../../questions/election/handover.ts';
+import { vacant, type Vacant } from '../../questions/election/vacant.ts';
 
 /** The leader may be alive and rely on the grant, so replication from it also continues. */
 function keepGrant(ctx: Context): Ruling | undefined {
@@ -77,27 +30,39 @@ export const KEEP_GRANT: Rule = {
   match: keepGrant,
 };
 
-/** A member that the last leader did not ask for grants must not lead, because that leader may still be running. */
-function notListed(ctx: Context): Ruling | undefined {
-  if (ctx.view === undefined || vacant(ctx) === undefined) return undefined;
-  // Only this member itself could be leading in failsafe mode.
-  if (ctx.view.term.value?.name === ctx.me && wasKornakTerm(ctx)) return undefined;
-  if (ctx.view.nonsense.some(({ key }) => key.endsWith('/failsafe'))) return unreadableMap(ctx, ctx.view);
-  const listed = failsafeListed(ctx);
-  if (listed === undefined || listed.has(ctx.me)) return undefined;
-  return { why: unlistedText([...listed]), wakeInMs: LIMITS.primaryQuietMs };
+function mayBeAlive({ obs }: Context, { view, suspicion }: Vacant): boolean {
+  // A leader is suspected only if no WAL arrives from it.
+  return suspicion === undefined && view.failover.value?.candidate === undefined && obs.vacancy?.manner !== 'released';
 }
 
-/** The leader may be running on grants from members that cannot be identified. Only that leader itself may acquire the lock. */
-function unreadableMap(ctx: Context, { term }: ClusterView): Ruling | undefined {
-  const last = term.value?.name;
-  if (!ctx.config.failsafeMode) return undefined;
-  const problem = HA_ERRORS.failsafeKeyUnreadable({ lastLeader: last ?? 'the last leader' });
-  return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
+/**
+ * `primary_race_backoff`: if WAL still arrives, the leader is alive and has only lost its lock. Without that evidence
+ * there is no reason to wait.
+ */
+export function holdBack(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  const { primaryRaceBackoffMs, paused } = ctx.config;
+  if (it === undefined || paused || it.waitedMs >= primaryRaceBackoffMs || !mayBeAlive(ctx, it)) return undefined;
+  const { received } = ctx.mem;
+  const isMoving = received !== undefined && ctx.nowMs - received.movedMs < LIMITS.streamingMs;
+  if (!isMoving || it.standby.receiver?.status !== 'streaming') return undefined;
+  return { why: 'wal position moved since last heart beat loop', wakeInMs: LIMITS.paceMs };
 }
 
-export const NOT_LISTED: Rule = {
-  id: 'V47',
-  title: 'leave the leader lock to the members in /failsafe',
-  match: notListed,
-};
+/** A requested candidate needs other votes only for a quorum, and votes from outside /sync are never counted. */
+function isVoteNeeded(view: ClusterView, me: string): boolean {
+  const candidate = view.failover.value?.candidate;
+  if (candidate !== undefined) return candidate === me || view.sync.value.quorum > 0;
+  const union = unionOf(view);
+  return union.length === 0 || containsName(union, me);
+}
+
+/** A member that has not voted can follow the successor with one reload, and without a write to etcd. */
+export function leaveToSuccessor(ctx: Context): Ruling | undefined {
+  const it = isHandedOver(ctx) ? vacant(ctx) : undefined;
+  if (it === undefined || it.standby.receiver?.status === 'streaming' || isVoteNeeded(it.view, ctx.me))
+    return undefined;
+  const wakeInMs = deferralMs(ctx, it.sinceMs);
+  if (wakeInMs === 0) return undefined;
+  return { why: 'the leader lock was released; waiting for the successor to acquire it', level: 'DEBUG', wakeInMs };
+}

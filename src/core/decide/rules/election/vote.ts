@@ -1,27 +1,22 @@
 import { HA_ERRORS } from '../../../../errors/ha.ts';
-import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
-import { reindexBar } from '../../../election/reindex-bar.ts';
-import { bytesBehind, ledLast, wasPutBack } from '../../../election/remembered.ts';
-import { containsName, currentVotes, unionOf } from '../../../election/union.ts';
-import type { ClusterView, FailoverRequest, Vote } from '../../../model/cluster.ts';
+import { bytesBehind, wasPutBack } from '../../../election/remembered.ts';
+import { currentVotes, unionOf } from '../../../election/union.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import { comparePositions, positionToText } from '../../../model/lsn.ts';
 import type { Suspicion } from '../../../model/memory/election.ts';
-import type { Readiness } from '../../../model/readiness.ts';
-import { isNeverLeader } from '../../../model/tags.ts';
 import { sizeText } from '../../../model/units.ts';
-import { type Context, type EventDraft, memberOf, type Rule, type Ruling, tagsOf } from '../../context/context.ts';
+import { cutOffForElection } from '../../actions/voting.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { mayOthersLead } from '../../failover/may-others-lead.ts';
-import { cutOffForElection } from '../../questions/election/may-win.ts';
-import { unguardedLeader } from '../../questions/election/unguarded-leader.ts';
-import { positionOf, vacant, type Vacant } from '../../questions/election/vacant.ts';
-import { lastLeaseMs } from '../../questions/lease/lease-length.ts';
-import { betterOff, storageBarsStart, unfitOf } from '../../questions/server/unfit.ts';
-import { forcedCandidate, isStuckAtLostFiles, leadsDespiteLoss } from '../../questions/wal/wal-state.ts';
-import { isSystemId } from '../bootstrap/identity.ts';
-import { watchdogLacks } from '../lease/watchdog.ts';
-import { KEEP_GRANT, NOT_LISTED } from './stay-out.ts';
+import type { EventDraft, Rule, Ruling } from '../../context/ruling.ts';
+import { isHandedOver } from '../../questions/election/handover.ts';
+import { ownVote } from '../../questions/election/own-vote.ts';
+import { positionOf, vacant } from '../../questions/election/vacant.ts';
+import { forcedCandidate, leadsDespiteLoss } from '../../questions/wal/wal-state.ts';
+import { awaitNamed, NOT_LISTED, unknownCluster, unreadableSync } from './barred.ts';
+import { awaitRenewal, unguardedLeader, waitOutDeadline } from './old-leader.ts';
+import { otherSortOrder, standAside, unreadableWal } from './stand-aside.ts';
+import { KEEP_GRANT, leaveToSuccessor } from './stay-out.ts';
 
 /** A key that vanished while nothing watched its lease may have expired too. With votes, the cause does not matter. */
 const GONE = { released: 'was released', expired: 'has expired', vanished: 'is gone' } as const;
@@ -93,16 +88,6 @@ function dataRolledBack(ctx: Context): Ruling | undefined {
   return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-export function ownVote({
-  view,
-  standby,
-}: Vacant): Pick<Vote, 'term' | 'position'> & { readonly readiness: Readiness } {
-  const { receivedLsn, replayedLsn, replayStall, hasUnreadableWal = false } = standby;
-  const isStalled = hasUnreadableWal || replayStall !== undefined;
-  const readiness = { backlogBytes: Number(receivedLsn - replayedLsn), isStalled };
-  return { term: view.term.revision, position: positionOf(standby), readiness };
-}
-
 /** The vote is not updated as replay advances: each write would fail the takeover that counts it. */
 function vote(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
@@ -117,161 +102,6 @@ function vote(ctx: Context): Ruling | undefined {
     memory: { vote: { term, position } },
     wakeInMs: LIMITS.paceMs,
   };
-}
-
-/** Without a valid /sync, only the last leader certainly has every acknowledged commit. It rewrites /sync once it leads. */
-function unreadableSync(ctx: Context): Ruling | undefined {
-  const it = vacant(ctx);
-  if (it === undefined || !it.view.nonsense.some(({ key }) => key.endsWith('/sync'))) return undefined;
-  const last = it.view.term.value?.name;
-  if (last === ctx.me) return undefined;
-  const problem = HA_ERRORS.syncKeyUnreadable({ lastLeader: last ?? 'the last leader' });
-  return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
-}
-
-/** How much longer the last leader's lease deadline may still run. */
-function deadlineAheadMs(ctx: Context, it: Vacant): number {
-  const { vacancy } = ctx.obs;
-  if (ledLast(ctx.me, it.view)) return 0;
-  const ttlMs = lastLeaseMs(ctx, it.view);
-  if (vacancy === undefined) return it.sinceMs + ttlMs - ctx.nowMs;
-  const { manner, previous, sinceMs } = vacancy;
-  // A later term than the watched one has existed, and nothing else is known about it.
-  if (previous !== undefined && previous.term < it.view.term.revision) {
-    const seenMs = Math.max(ctx.mem.termSeen?.sinceMs ?? ctx.nowMs, sinceMs);
-    return seenMs + ttlMs - ctx.nowMs;
-  }
-  if (manner !== 'vanished' || previous?.name === ctx.me) return 0;
-  return sinceMs + Math.max(previous?.leaseTtlMs ?? 0, ttlMs) - ctx.nowMs;
-}
-
-/**
- * A member outside /sync leads only by manual failover. Votes then do not stop a frozen leader from acknowledging
- * commits later.
- */
-function votesDecide(ctx: Context, view: ClusterView): boolean {
-  const union = unionOf(view);
-  return union.length > 0 && (containsName(union, ctx.me) || view.failover.value?.candidate !== ctx.me);
-}
-
-/** With asynchronous replication, the old leader may accept writes for as long as its lease could have lasted. */
-function waitOutDeadline(ctx: Context): Ruling | undefined {
-  const it = vacant(ctx);
-  if (it === undefined || votesDecide(ctx, it.view)) return undefined;
-  const leftMs = deadlineAheadMs(ctx, it);
-  if (leftMs <= 0) return undefined;
-  return {
-    why: `the leader lock disappeared for an unknown reason; waiting ${Math.ceil(leftMs / 1000)} s until the old leader's lease has certainly expired`,
-    wakeInMs: Math.min(leftMs, LIMITS.primaryQuietMs),
-  };
-}
-
-/** The WAL receiver has stopped and the vote is cast meanwhile, so only the takeover is left when the wait ends. */
-function awaitRenewal(ctx: Context): Ruling | undefined {
-  const suspicion = vacant(ctx)?.suspicion;
-  if (suspicion?.isEarly !== true) return undefined;
-  const why = `leader election: waiting for ${suspicion.leader} to renew its lease after etcd's election`;
-  return { why, level: 'DEBUG', wakeInMs: LIMITS.paceMs };
-}
-
-function unknownCluster(ctx: Context): Ruling | undefined {
-  const it = vacant(ctx);
-  if (it === undefined || isSystemId(it.view.initialize.value)) return undefined;
-  return {
-    why: 'the cluster has no leader, and /initialize in etcd has no system identifier',
-    wakeInMs: LIMITS.primaryQuietMs,
-  };
-}
-
-/** The requested candidate, for as long as it can be expected to acquire the leader lock. */
-function namedCandidate(ctx: Context, request: FailoverRequest | undefined, waitedMs: number): string | undefined {
-  const name = request?.candidate;
-  if (name === undefined || name === ctx.me) return name;
-  const able = memberOf(ctx, name)?.data.state === 'running' && !isNeverLeader(tagsOf(ctx, name));
-  return able && waitedMs < LIMITS.namedCandidateWaitMs ? name : undefined;
-}
-
-/** Promotion needs writable storage. A slow or nearly full member is better than no leader, once the others have had their turn. */
-function unfitNow(ctx: Context, waitedMs: number): string | undefined {
-  const bars = storageBarsStart(ctx);
-  if (bars !== undefined) return `cannot become the leader: ${bars.why}`;
-  const unfit = unfitOf(ctx);
-  if (unfit === undefined || waitedMs >= LIMITS.unfitAsideMs) return undefined;
-  const [other] = betterOff(ctx, unfit);
-  return other === undefined ? undefined : `${unfit.why}; leaving the leader lock to ${other.name}, which is healthier`;
-}
-
-/** A member that acquired the leader lock only to release it would repeatedly keep the others from it. */
-function unableNow(ctx: Context, waitedMs: number): string | undefined {
-  const { guard } = ctx.obs;
-  if (guard.kind === 'unanswered') return `cannot become the leader because the guard does not answer: ${guard.why}`;
-  const unfit = unfitNow(ctx, waitedMs);
-  if (unfit !== undefined) return unfit;
-  const lack = watchdogLacks(ctx);
-  if (lack !== undefined) return HA_ERRORS.requiredWatchdogUnusable({ reason: lack }).message;
-  const leftMs = ctx.mem.standAsideUntilMs - ctx.nowMs;
-  return leftMs > 0 ? `leaving the leader lock to other members for ${Math.ceil(leftMs / 1000)} s` : undefined;
-}
-
-/** In maintenance mode only a requested candidate may lead. The other members only vote. */
-function awaitNamed(ctx: Context): Ruling | undefined {
-  const it = vacant(ctx);
-  if (it === undefined || !ctx.paused || it.view.failover.value?.candidate === ctx.me) return undefined;
-  return {
-    why: 'PAUSE: waiting for the requested candidate to acquire the leader lock',
-    wakeInMs: LIMITS.primaryQuietMs,
-  };
-}
-
-/** The vote keeps the received position. A lower one would let a member without the acknowledged commits win. */
-function unreadableWal(ctx: Context): Ruling | undefined {
-  const it = vacant(ctx);
-  if (it?.standby.hasUnreadableWal !== true || mayLoseUnreplayed(ctx, it)) return undefined;
-  if (it.waitedMs < LIMITS.voteWaitMs)
-    return { why: 'waiting for replay to read the WAL that was received', level: 'DEBUG', wakeInMs: LIMITS.paceMs };
-  const size = sizeText(it.standby.receivedLsn - it.standby.replayedLsn);
-  const problem = REPLICATION_ERRORS.unreadableWalBarsPromotion({ size });
-  return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
-}
-
-function mayLoseUnreplayed(ctx: Context, { view, standby }: Vacant): boolean {
-  const { me, config } = ctx;
-  if (isStuckAtLostFiles(ctx, view)) return true;
-  const request = view.failover.value;
-  if (request?.candidate === me) return request.leader === undefined;
-  const behind = bytesBehind(view, { timeline: standby.timeline, lsn: standby.replayedLsn });
-  return unionOf(view).length === 0 && behind <= BigInt(config.maximumLagOnFailoverBytes);
-}
-
-function otherSortOrder(ctx: Context): Ruling | undefined {
-  const it = vacant(ctx);
-  if (it === undefined || reindexBar(it.view, ctx.me, { kornak: ctx.obs.postgres.fitness }) === undefined)
-    return undefined;
-  const problem = REPLICATION_ERRORS.reindexBarsPromotion({ member: ctx.me });
-  return { why: problem.message, level: 'WARNING', problem, wakeInMs: LIMITS.primaryQuietMs };
-}
-
-function standAside(ctx: Context): Ruling | undefined {
-  const it = vacant(ctx);
-  if (it === undefined) return undefined;
-  const { waitedMs } = it;
-  const why = unableNow(ctx, waitedMs);
-  if (why !== undefined) return { why, wakeInMs: LIMITS.paceMs };
-  const request = it.view.failover.value;
-  const named = namedCandidate(ctx, request, waitedMs);
-  if (named !== undefined && named !== ctx.me)
-    return {
-      why: `waiting for the requested candidate, ${named}, to acquire the leader lock`,
-      wakeInMs: LIMITS.paceMs,
-    };
-  const leaving = request?.leader === ctx.me && waitedMs < LIMITS.switchedAwayMs;
-  return leaving && mayOthersLead(ctx)
-    ? {
-        why: 'waiting for another member to acquire the leader lock after the switchover',
-        level: 'DEBUG',
-        wakeInMs: LIMITS.paceMs,
-      }
-    : undefined;
 }
 
 export const VACANT_RULES: readonly Rule[] = [
@@ -297,3 +127,32 @@ export const VACANT_RULES: readonly Rule[] = [
     match: (ctx) => unreadableWal(ctx) ?? otherSortOrder(ctx) ?? standAside(ctx),
   },
 ];
+
+/**
+ * Runs the rest of the election as if this member had voted. If it wins, the vote need not be written: the takeover would
+ * delete it again. Revision 0 makes the transaction check that there is none.
+ */
+function acquireDirectly(ctx: Context, laterRules: () => readonly Rule[]): Ruling | undefined {
+  const { view, obs, me } = ctx;
+  const it = isHandedOver(ctx) ? vacant(ctx) : undefined;
+  if (view === undefined || it === undefined || obs.undone === 'takeKey') return undefined;
+  if (obs.unsettled.has('vote') || view.votes.some(({ name }) => name === me)) return undefined;
+  const voted = { ...ctx, view: { ...view, votes: [...view.votes, { ...ownVote(it), name: me, revision: 0 }] } };
+  for (const rule of laterRules()) {
+    const ruling = rule.match(voted);
+    if (ruling !== undefined) return ruling.steps?.[0]?.kind === 'takeKey' ? ruling : undefined;
+  }
+  return undefined;
+}
+
+/** `rulesAfter` returns the rules that rank below the given one. */
+export function handoverRules(rulesAfter: (id: Rule['id']) => readonly Rule[]): readonly Rule[] {
+  return [
+    { id: 'V08', title: 'leave a released lock to the successor without voting', match: leaveToSuccessor },
+    {
+      id: 'V28',
+      title: 'acquire a released lock directly if no further vote is needed',
+      match: (ctx) => acquireDirectly(ctx, () => rulesAfter('V28')),
+    },
+  ];
+}

@@ -1,6 +1,7 @@
 import { jobHas } from '../../../model/job-kinds.ts';
-import type { Context, Rule, Ruling } from '../../context/context.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import type { Rule, Ruling } from '../../context/ruling.ts';
 
 /**
  * An agent that adopts a term does not know what the previous agent last set, or which of its writes are still in

@@ -3,8 +3,10 @@ import { lacksRecord } from '../../../election/wal-evidence.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import { stopPatience } from '../../actions/planned-stop.ts';
 import { releaseStep } from '../../actions/release.ts';
-import { type Context, type Rule, type Ruling, settingsGiven, settingsWith, startJob } from '../../context/context.ts';
+import { settingsGiven, settingsWith } from '../../actions/settings.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import { type Rule, type Ruling, startJob } from '../../context/ruling.ts';
 
 /** Counts as an attempt to promote, so that L30 limits the repetitions. */
 function restartWithoutWorkers(ctx: Context, term: number, { receivedLsn }: StandbyStatus): Ruling {

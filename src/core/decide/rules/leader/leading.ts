@@ -2,15 +2,10 @@ import { lsnToText } from '../../../model/lsn.ts';
 import type { Memory } from '../../../model/memory.ts';
 import { isMigrating } from '../../../model/migration.ts';
 import type { Step } from '../../../model/plan.ts';
-import {
-  type Context,
-  hasNewSettings,
-  type Rule,
-  type Ruling,
-  settingsGiven,
-  settingsWith,
-} from '../../context/context.ts';
+import { hasNewSettings, settingsGiven, settingsWith } from '../../actions/settings.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import type { Rule, Ruling } from '../../context/ruling.ts';
 import { isLeaseOutdated } from '../../questions/lease/lease-length.ts';
 import { checkpointTask } from '../../tasks/checkpoint-task.ts';
 import { failsafeTask } from '../../tasks/failsafe-task.ts';

@@ -1,20 +1,11 @@
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import { releaseStep } from '../../actions/release.ts';
-import {
-  claimedTimeline,
-  type Context,
-  hasNewSettings,
-  type HeldLease,
-  type Rule,
-  type Ruling,
-  settingsGiven,
-  settingsWith,
-  startJob,
-} from '../../context/context.ts';
+import { hasNewSettings, initialSyncNames, settingsGiven, settingsWith } from '../../actions/settings.ts';
+import { claimedTimeline, type Context, type HeldLease } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import { type Rule, type Ruling, startJob } from '../../context/ruling.ts';
 import { leadsStandby } from '../../context/standby-cluster.ts';
-import { initialSyncNames } from '../../questions/election/may-win.ts';
 import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
 
 /** etcd shows this member as leader, but this agent holds no lease and nothing here writes. Releasing lets the election begin. */

@@ -2,70 +2,23 @@
 // Without SQL, the member keys show who streams, and nothing can prove that a standby has every commit. So /sync only shrinks.
 import { containsName } from '../../../election/union.ts';
 import type { MemberData } from '../../../model/cluster.ts';
-import type { Lsn } from '../../../model/lsn.ts';
-import type { Memory } from '../../../model/memory.ts';
-import { known } from '../../../model/seen.ts';
 import { namesOfNewTerm } from '../../../sync/first-names.ts';
 import { parseSyncNames } from '../../../sync/sync-names.ts';
 import { whomToFollow } from '../../../topology/whom-to-follow.ts';
-import { type Context, type Rule, type Ruling, settingsWith, syncManner } from '../../context/context.ts';
+import { settingsWith, syncManner } from '../../actions/settings.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { betterOff, rejectedAgent } from '../../questions/server/unfit.ts';
-import { changeEvent, runningOthers } from '../../tasks/sync-task.ts';
+import type { Rule, Ruling } from '../../context/ruling.ts';
+import { replayOfVoters } from '../../questions/leader/missed-voters.ts';
+import { streamsEvenIfUnqueried } from '../../questions/members/streaming.ts';
+import { runningOthers } from '../../questions/members/sync-standbys.ts';
+import { changeEvent } from '../../tasks/sync-task.ts';
 
 /** A replica that is further behind the leader's last published position would hold up commits while it catches up. */
 const SPARE_LAG_BYTES = 16n * 2n ** 20n;
 
 /** One large record, or a conflict with a query, can hold up replay for this long. */
 const REPLAY_PAUSE_MS = 30_000;
-
-function isStreaming({ replicationState, kornak }: MemberData): boolean {
-  return replicationState === 'streaming' || kornak?.receivesWal === true;
-}
-
-/** An older agent that its standby rejects publishes no timeline, and nothing about the stream. */
-function mayBeStreaming(data: MemberData): boolean {
-  return data.kornak?.receivesWal ?? (isStreaming(data) || (data.state === 'running' && data.timeline === undefined));
-}
-
-/** Whether fewer standbys of /sync are streaming than commits wait for. */
-function lacksVoters({ view, me }: Context): boolean {
-  if (view?.sync.value.leader !== me) return false;
-  const { voters, quorum } = view.sync.value;
-  const streaming = view.members.filter(({ name, data }) => mayBeStreaming(data) && containsName(voters, name));
-  return streaming.length < Math.max(1, voters.length - quorum);
-}
-
-/** The positions of the standbys in /sync whose agents answer. */
-function replayOfVoters({ view, obs }: Context): readonly { readonly replayed: Lsn; readonly backlog: bigint }[] {
-  return [...obs.peers].flatMap(([name, answer]) => {
-    const { receivedLsn, replayedLsn: replayed } = known(answer) ?? {};
-    if (replayed === undefined || !containsName(view?.sync.value.voters ?? [], name)) return [];
-    return [{ replayed, backlog: (receivedLsn ?? replayed) - replayed }];
-  });
-}
-
-function votersReplayNow(ctx: Context): Memory['votersReplay'] {
-  const before = ctx.mem.votersReplay;
-  const voters = replayOfVoters(ctx);
-  if (voters.length === 0) return before;
-  const sum = voters.reduce((total, { replayed }) => total + replayed, 0n);
-  if (before === undefined) return { sum, sinceMs: ctx.mem.votersMissedMs ?? ctx.nowMs };
-  return before.sum === sum ? before : { sum, sinceMs: ctx.nowMs };
-}
-
-export function noteMissedVoters(ctx: Context): Pick<Memory, 'votersMissedMs' | 'votersReplay'> {
-  const rejected = ctx.held && rejectedAgent(ctx);
-  const isMissed = rejected !== undefined && lacksVoters(ctx) && betterOff(ctx, rejected).length === 0;
-  if (!isMissed) return { votersMissedMs: undefined, votersReplay: undefined };
-  return { votersMissedMs: ctx.mem.votersMissedMs ?? ctx.nowMs, votersReplay: votersReplayNow(ctx) };
-}
-
-/** The standbys in /sync, while they may be about to be removed. */
-export function missedVotersToAsk({ view, mem, nowMs }: Context): readonly string[] {
-  const isDue = mem.votersMissedMs !== undefined && nowMs - mem.probedMs >= LIMITS.crashProbeMs;
-  return isDue ? (view?.sync.value.voters ?? []) : [];
-}
 
 /**
  * If no replica streams, the primary may be refusing their logins too. A standby that is still replaying is then its only possible
@@ -93,7 +46,7 @@ function hasCaughtUp({ mem, view }: Context, name: string, { xlogLocation }: Mem
 
 function streamingSpares(ctx: Context): readonly string[] {
   return runningOthers(ctx)
-    .filter(({ name, data }) => isStreaming(data) && (whomToFollow(ctx.topology, name) ?? ctx.me) === ctx.me)
+    .filter(({ name, data }) => streamsEvenIfUnqueried(data) && (whomToFollow(ctx.topology, name) ?? ctx.me) === ctx.me)
     .filter(({ name, data }) => ctx.config.synchronousModeStrict || hasCaughtUp(ctx, name, data))
     .map(({ name }) => name);
 }

@@ -1,14 +1,17 @@
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { RUNTIME_ERRORS } from '../../../../errors/runtime.ts';
+import type { ClusterView } from '../../../model/cluster.ts';
 import type { GuardView } from '../../../model/observation.ts';
 import type { Step } from '../../../model/plan.ts';
-import type { Context, Rule, Ruling } from '../../context/context.ts';
+import { takeOverAgain } from '../../actions/take-over.ts';
+import type { Context, HeldLease } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { UNKNOWN_MAP } from '../../questions/lease/failsafe.ts';
-import { ISOLATION_RULE } from '../../questions/lease/isolation.ts';
+import type { Rule, Ruling } from '../../context/ruling.ts';
+import { UNKNOWN_MAP, whyNotAgain } from '../../questions/lease/failsafe.ts';
+import { isolatedForMs } from '../../questions/lease/isolation.ts';
 import { adoptedLeaseMs } from '../../questions/lease/lease-length.ts';
+import { leaseVerdict } from '../../questions/lease/verdict.ts';
 import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
-import { LEAD_AGAIN } from '../election/stay-out.ts';
 
 type ArmedGuard = Extract<GuardView, { kind: 'armed' }>;
 
@@ -164,3 +167,63 @@ export const FENCE_RULES: readonly Rule[] = [
   { id: 'F40', title: 'discard a lost lease once nothing can write', match: forgetLost },
   { id: 'F50', title: 'disarm a guard that is no longer needed', match: disarmUnneededGuard },
 ];
+
+/** A primary within its lease deadline whose leader key is gone, while no other member has led since. */
+function keyless(ctx: Context): { readonly held: HeldLease; readonly view: ClusterView } | undefined {
+  const { held, view } = ctx;
+  if (held === undefined || ctx.primary === undefined || view === undefined) return undefined;
+  if (ctx.leader !== undefined || view.revision < held.term || held.unguarded) return undefined;
+  return ctx.config.failsafeMode && whyNotAgain(ctx, held, view) === undefined ? { held, view } : undefined;
+}
+
+/** The lease keeper checks with etcd, and continues if the lease was ended early. */
+function isKeptOn(ctx: Context): boolean {
+  const verdict = leaseVerdict(ctx, ctx);
+  return verdict.kind === 'renew' && verdict.failsafe?.mayOutliveLease === true;
+}
+
+/** The key expired in failsafe mode, or etcd ended its lease early. If it was deleted by hand, the lease keeper fences instead. */
+function leadAgain(ctx: Context): Ruling | undefined {
+  const it = keyless(ctx);
+  if (it === undefined) return undefined;
+  const { held, view } = it;
+  const { failsafeSinceMs } = held;
+  if (failsafeSinceMs === undefined && !isKeptOn(ctx)) return undefined;
+  if (failsafeSinceMs === undefined && held.isEnded !== true)
+    return { why: 'the leader lock is gone; checking its lease in etcd', wakeInMs: LIMITS.paceMs };
+  const after = failsafeSinceMs === undefined ? 'etcd ended its lease early' : 'an etcd outage';
+  return {
+    why: `the leader lock is gone after ${after}; acquiring it again while PostgreSQL keeps serving`,
+    level: 'DEBUG',
+    steps: [{ kind: 'takeKey', takeOver: takeOverAgain(ctx, view) }],
+    events: [
+      {
+        kind: 'leader.acquired',
+        text: `${ctx.me} is acquiring the leader lock again after ${after}`,
+        evidence: { reign: held.term, carriedMs: ctx.nowMs - (failsafeSinceMs ?? ctx.nowMs) },
+      },
+    ],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+const LEAD_AGAIN: Rule = {
+  id: 'F25',
+  title: 're-create the leader key after etcd has dropped it',
+  match: leadAgain,
+};
+
+function abandonLease(ctx: Context): Ruling | undefined {
+  const { config } = ctx;
+  if (isolatedForMs(ctx) < config.retryTimeoutMs) return undefined;
+  const problem = HA_ERRORS.leaderIsolated({ seconds: config.retryTimeoutMs / 1000 });
+  const why = problem.message;
+  const step = { kind: 'abandonLease', problem: RUNTIME_ERRORS.leaseAbandoned({ reason: why }) } as const;
+  return { why, level: 'ERROR', problem, steps: [step], wakeInMs: LIMITS.paceMs };
+}
+
+const ISOLATION_RULE: Rule = {
+  id: 'F28',
+  title: 'give up the lease when cut off from etcd and the synchronous standbys',
+  match: abandonLease,
+};

@@ -5,8 +5,9 @@ import { EXIT_UPGRADE } from '../../../model/exit-upgrade.ts';
 import { JOB_KINDS, jobHas } from '../../../model/job-kinds.ts';
 import type { Step } from '../../../model/plan.ts';
 import { takeOverAgain } from '../../actions/take-over.ts';
-import type { Context, Rule, Ruling } from '../../context/context.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import type { Rule, Ruling } from '../../context/ruling.ts';
 import { isLeaseOutdated, wantedLeaseMs } from '../../questions/lease/lease-length.ts';
 import { unfitOf } from '../../questions/server/unfit.ts';
 

@@ -1,43 +1,14 @@
 // The watchdog device: armed before this member can accept writes, kept alive by the lease keeper, disarmed once nothing writes.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
-import { leaderLeaseMs } from '../../../settings/leader-lease.ts';
-import { type WatchdogTimeout, watchdogTimeout } from '../../../settings/watchdog-timeout.ts';
 import { releaseStep } from '../../actions/release.ts';
-import { type Context, type Rule, type Ruling, startJob } from '../../context/context.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { mayBecomePrimary } from '../../lease/needs-lease.ts';
-import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
+import { type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { isWatchdogIdle, watchdogLacks, watchdogTimeoutNow } from '../../questions/lease/watchdog.ts';
+import { mayBecomePrimary } from '../../questions/server/writes-nothing.ts';
 
 function isWanted(ctx: Context): boolean {
-  return (ctx.obs.self.watchdog?.mode ?? 'off') !== 'off' && !ctx.paused && !isIdle(ctx);
-}
-
-/** In a standby cluster only a former primary needs the watchdog, until it has stopped. */
-function isIdle(ctx: Context): boolean {
-  return ctx.config.standbyCluster !== undefined && surelyWritesNothing(ctx);
-}
-
-/** Before the key is moved to a shorter lease, the timeout is shortened to fit it. */
-function timeoutNow(ctx: Context): WatchdogTimeout {
-  const { obs, config, held } = ctx;
-  const wantedMs = leaderLeaseMs(config, { usesWatchdog: true });
-  return watchdogTimeout({
-    ttlMs: config.ttlMs,
-    leaseMs: Math.min(
-      held?.ttlMs ?? wantedMs,
-      Math.max(Math.ceil(wantedMs / 1000) * 1000, obs.etcdMinimumLeaseMs ?? 0),
-    ),
-    isLeaseExplicit: config.leaderTtlMs !== undefined,
-    safetyMarginS: obs.self.watchdog?.safetyMarginS ?? 0,
-  });
-}
-
-/** Why a required watchdog cannot be used. Undefined if it works or is not required. */
-export function watchdogLacks(ctx: Context): string | undefined {
-  if (ctx.obs.self.watchdog?.mode !== 'required' || ctx.paused || isIdle(ctx)) return undefined;
-  const timeout = timeoutNow(ctx);
-  if (timeout.kind === 'unfit') return timeout.why;
-  return ctx.obs.watchdog.kind === 'unusable' ? ctx.obs.watchdog.why : undefined;
+  return (ctx.obs.self.watchdog?.mode ?? 'off') !== 'off' && !ctx.paused && !isWatchdogIdle(ctx);
 }
 
 /** No process of a primary may remain: a backend that is still exiting could acknowledge a commit. */
@@ -60,7 +31,7 @@ function disarm(ctx: Context): Ruling | undefined {
 
 function arm(ctx: Context): Ruling | undefined {
   const { watchdog } = ctx.obs;
-  const timeout = timeoutNow(ctx);
+  const timeout = watchdogTimeoutNow(ctx);
   if (ctx.held === undefined || !isWanted(ctx) || timeout.kind === 'unfit' || watchdog.kind === 'unusable')
     return undefined;
   if (watchdog.kind === 'armed' && (watchdog.requestedS ?? watchdog.timeoutS) === timeout.timeoutS) return undefined;

@@ -5,17 +5,17 @@ import type { Problem } from '../../../../errors/problem.ts';
 import { whoLedSince } from '../../../election/remembered.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
 import { JOB_KINDS, jobHas } from '../../../model/job-kinds.ts';
-import type { Step, TakeOver } from '../../../model/plan.ts';
-import { parseSyncNames } from '../../../sync/sync-names.ts';
+import type { Step } from '../../../model/plan.ts';
+import { restartOutcome } from '../../actions/answers.ts';
 import { releaseStep } from '../../actions/release.ts';
-import { takeOverOf } from '../../actions/take-over.ts';
-import { type Context, memberOf, type Rule, type Ruling } from '../../context/context.ts';
+import { syncOfPrimary, takeOverOf } from '../../actions/take-over.ts';
+import { type Context, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import type { Rule, Ruling } from '../../context/ruling.ts';
 import { UNKNOWN_MAP } from '../../questions/lease/failsafe.ts';
 import { adoptedLeaseMs } from '../../questions/lease/lease-length.ts';
+import { isSystemId, localSystemId } from '../../questions/server/system-id.ts';
 import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
-import { isSystemId, localSystemId } from '../bootstrap/identity.ts';
-import { reportOutcome } from '../operator/restart.ts';
 
 /** A ruling without steps. */
 function idle(why: string): Ruling {
@@ -202,19 +202,6 @@ function takeKey(ctx: Context): Ruling | undefined {
   };
 }
 
-/**
- * The /sync to write with the leader lock, or undefined to keep it. It is kept only if this member is the leader in
- * /sync and still waits for every standby in it. A server that an operator promoted or started differently has not
- * waited for them.
- */
-export function syncOfPrimary(ctx: Context, { sync }: ClusterView): TakeOver['sync'] {
-  const { leader, voters } = sync.value;
-  if (leader === undefined) return undefined;
-  const waitsFor = parseSyncNames(ctx.primary?.sync.names ?? '').names;
-  const hasWaited = leader === ctx.me && voters.every((name) => waitsFor.includes(name));
-  return hasWaited ? undefined : { leader: ctx.me, voters: [], quorum: 0 };
-}
-
 function stayPrimary(ctx: Context): Ruling | undefined {
   const { lease, guard } = ctx.obs;
   if (!ctx.paused || !ctx.mayWrite || lease.kind === 'lost' || guard.kind === 'armed' || isStillLeader(ctx))
@@ -250,7 +237,7 @@ function awaitJob(ctx: Context): Ruling | undefined {
 
 /** A primary may run without the leader lock for a long time in maintenance mode, so a restart request is answered here. */
 function reportRestart(ctx: Context): Ruling | undefined {
-  return ctx.paused && primaryWithoutLease(ctx) !== undefined ? reportOutcome(ctx) : undefined;
+  return ctx.paused && primaryWithoutLease(ctx) !== undefined ? restartOutcome(ctx) : undefined;
 }
 
 /** These run before the fencing rules, and handle every server that may accept writes in maintenance mode. */

@@ -2,15 +2,15 @@
 import { hasPatroniLedBeyond } from '../../../election/remembered.ts';
 import type { UnguardedMark } from '../../../model/cluster.ts';
 import type { Step } from '../../../model/plan.ts';
-import { takeOverOf } from '../../actions/take-over.ts';
-import type { Context, Rule, Ruling } from '../../context/context.ts';
+import { syncOfPrimary, takeOverOf } from '../../actions/take-over.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import type { Rule, Ruling } from '../../context/ruling.ts';
 import { isStandbyClusterTerm } from '../../context/standby-cluster.ts';
 import { UNKNOWN_MAP } from '../../questions/lease/failsafe.ts';
 import { adoptedLeaseMs } from '../../questions/lease/lease-length.ts';
+import { isSystemId, localSystemId } from '../../questions/server/system-id.ts';
 import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
-import { isSystemId, localSystemId } from '../bootstrap/identity.ts';
-import { syncOfPrimary } from './paused.ts';
 
 /**
  * This member's marker, or else the one that its data directory got before a rename. The address shows that no other server has taken

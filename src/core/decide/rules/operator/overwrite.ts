@@ -1,11 +1,12 @@
 // Frees a replica for a restore that has no room for a second copy. The restore deletes the data once rule Q08 decides.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { isOverwritten } from '../../../model/restore.ts';
-import { isVoter } from '../../actions/healing.ts';
 import { leaveSyncForRepair } from '../../actions/leave-sync.ts';
 import { plannedStop } from '../../actions/planned-stop.ts';
-import { type Context, leaderServes, type Rule, type Ruling } from '../../context/context.ts';
+import { type Context, leaderServes } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import type { Rule, Ruling } from '../../context/ruling.ts';
+import { isVoter } from '../../questions/members/sync-standbys.ts';
 
 const WHY = 'a restore is overwriting the data of this member';
 

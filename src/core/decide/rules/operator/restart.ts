@@ -2,40 +2,24 @@
 // failover.
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { JOB_KINDS, jobHas } from '../../../model/job-kinds.ts';
-import type { Memory } from '../../../model/memory.ts';
-import type { OperatorRequest } from '../../../model/observation.ts';
 import type { RestartWish, ScheduledRestart } from '../../../model/restart.ts';
 import { serverVersionFrom } from '../../../settings/server-version.ts';
+import { answer, restartOutcome } from '../../actions/answers.ts';
 import { endLeavingSync, leaveSyncFirst, leavingDelayMs } from '../../actions/leave-sync.ts';
 import { awaitedVoters, stopPatience } from '../../actions/planned-stop.ts';
 import { releaseStep } from '../../actions/release.ts';
-import {
-  type Context,
-  type EventDraft,
-  type Rule,
-  type Ruling,
-  settingsGiven,
-  settingsWith,
-  startJob,
-} from '../../context/context.ts';
+import { settingsGiven, settingsWith, syncNamesOfTerm } from '../../actions/settings.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, asDebug } from '../../context/ruling.ts';
+import { asDebug, asError, type EventDraft, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
 import { leadsStandby, remoteText } from '../../context/standby-cluster.ts';
 import { suspected } from '../../questions/election/suspicion.ts';
+import { betterOff } from '../../questions/members/could-lead.ts';
+import { leaderToStartWith } from '../../questions/replica/whom-to-follow.ts';
 import { failingSessions, missingVolume, needsRestart } from '../../questions/server/own-fitness.ts';
-import { betterOff, rejectedAgent } from '../../questions/server/unfit.ts';
+import { awaitsSettings, requestedRestart, type RestartRequest } from '../../questions/server/restart-request.ts';
+import { rejectedAgent } from '../../questions/server/unfit.ts';
 import { stopForElection } from '../server/blocked-election.ts';
-import { leaderToStartWith, syncNamesOfTerm } from '../server/down.ts';
-
-type RestartRequest = Extract<OperatorRequest, { kind: 'restart' }>;
-
-function askedNow(ctx: Context): RestartRequest | undefined {
-  return ctx.obs.requests.find((request): request is RestartRequest => request.kind === 'restart');
-}
-
-function answer(requestId: number, ok: boolean, text: string, memory: Partial<Memory> = {}): Ruling {
-  return { why: text, steps: [{ kind: 'answer', requestId, ok, text }], memory, wakeInMs: 0 };
-}
 
 function roleNow(ctx: Context): RestartWish['role'] {
   if (ctx.primary !== undefined) return 'primary';
@@ -55,30 +39,11 @@ function unmet(ctx: Context, wish: RestartWish): string | undefined {
   return wish.restartPending === true && ctx.mem.pendingRestart === undefined ? 'no restart is pending' : undefined;
 }
 
-/** A restart must apply the configuration change that preceded it. Other rules keep deciding while it waits. */
-function awaitsSettings({ mem, nowMs }: Context, wish: RestartWish): boolean {
-  const test = mem.settingsTest;
-  if (test === undefined) return false;
-  if (test.endedMs === undefined) return nowMs - test.sinceMs < LIMITS.settingsTestMs;
-  const mayBecomePending = wish.restartPending === true && mem.pendingRestart === undefined;
-  return mayBecomePending && nowMs - test.endedMs < LIMITS.settingsLoadMs;
-}
-
 /** How much of a scheduled restart's delay is explained by `awaitsSettings`. */
 function settingsDelayMs({ mem: { settingsTest: test }, nowMs }: Context, lateMs: number): number {
   if (test === undefined) return 0;
   const untilMs = Math.min((test.endedMs ?? nowMs) + LIMITS.settingsLoadMs, test.sinceMs + LIMITS.settingsTestMs);
   return Math.max(0, untilMs - Math.max(test.sinceMs, nowMs - lateMs));
-}
-
-/** Reports the result of a restart to the requester, even if the leader lock has changed hands since. */
-export function reportOutcome(ctx: Context): Ruling | undefined {
-  const restart = ctx.mem.restart;
-  if (restart?.outcome === undefined) return undefined;
-  const { ok, text } = restart.outcome;
-  const memory = { restart: undefined, ...endLeavingSync(ctx) };
-  if (restart.requestId === undefined) return { why: text, memory, wakeInMs: 0 };
-  return answer(restart.requestId, ok, text, memory);
 }
 
 function schedule(ctx: Context): Ruling | undefined {
@@ -184,7 +149,7 @@ function begin(ctx: Context, wish: RestartWish, requestId: number | undefined): 
 }
 
 function restartNow(ctx: Context): Ruling | undefined {
-  const request = askedNow(ctx);
+  const request = requestedRestart(ctx);
   if (request === undefined || ctx.mem.restart !== undefined || awaitsSettings(ctx, request.wish)) return undefined;
   return begin(ctx, request.wish, request.id);
 }
@@ -282,18 +247,9 @@ function giveUp(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Milliseconds until a scheduled or waiting restart must be checked again; undefined if there is none. */
-export function untilRestartMs(ctx: Context): number | undefined {
-  const { mem, obs, config } = ctx;
-  const wish = askedNow(ctx)?.wish ?? mem.scheduledRestart?.wish;
-  if (wish !== undefined && awaitsSettings(ctx, wish)) return LIMITS.nudgeMs;
-  const dueMs = mem.scheduledRestart?.atMs;
-  return dueMs === undefined || config.paused || dueMs <= obs.wallMs ? undefined : dueMs - obs.wallMs;
-}
-
 /** These rules run before J20, so that requests are answered while a job is running. */
 export const RESTART_REQUEST_RULES: readonly Rule[] = [
-  { id: 'T10', title: 'report the result of a restart', match: reportOutcome },
+  { id: 'T10', title: 'report the result of a restart', match: restartOutcome },
   { id: 'T20', title: 'schedule a restart', match: schedule },
   { id: 'T30', title: 'cancel a scheduled restart', match: unschedule },
   { id: 'T40', title: 'refuse a restart that is not possible', match: refuse },

@@ -15,13 +15,13 @@ import { plannedStop } from '../../actions/planned-stop.ts';
 import { releaseStep } from '../../actions/release.ts';
 import { takeOverOf } from '../../actions/take-over.ts';
 import { setAsideStep } from '../../actions/unrewindable.ts';
-import { type Context, controlOf, type Rule, type Ruling } from '../../context/context.ts';
+import { type Context, controlOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asWarning } from '../../context/ruling.ts';
+import { asWarning, type Rule, type Ruling } from '../../context/ruling.ts';
+import { boundMs } from '../../questions/election/grants.ts';
 import { vacant } from '../../questions/election/vacant.ts';
-import { boundMs } from '../../questions/lease/failsafe.ts';
+import { localSystemId } from '../../questions/server/system-id.ts';
 import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
-import { localSystemId } from '../bootstrap/identity.ts';
 
 function causeOf({ member, kind }: RestoreRun): string {
   return kind === undefined

@@ -2,8 +2,9 @@ import { JOB_KINDS } from '../../../model/job-kinds.ts';
 import { leaveSyncFirst } from '../../actions/leave-sync.ts';
 import { awaitedVoters, plannedStop } from '../../actions/planned-stop.ts';
 import { releaseStep } from '../../actions/release.ts';
-import type { Context, Rule, Ruling } from '../../context/context.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import type { Rule, Ruling } from '../../context/ruling.ts';
 
 function asked(ctx: Context): boolean {
   return ctx.obs.requests.some((request) => request.kind === 'shutdown');

@@ -10,27 +10,17 @@ import { known } from '../../../model/seen.ts';
 import { namesToRestartWith } from '../../../sync/first-names.ts';
 import { stopForCandidate } from '../../actions/planned-stop.ts';
 import { releaseStep } from '../../actions/release.ts';
-import {
-  type Context,
-  type EventDraft,
-  type HeldLease,
-  memberOf,
-  type Rule,
-  type Ruling,
-  settingsGiven,
-  settingsWith,
-  startJob,
-  syncManner,
-} from '../../context/context.ts';
+import { settingsGiven, settingsWith, syncManner, syncNamesOfTerm } from '../../actions/settings.ts';
+import { type Context, type HeldLease, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import { type EventDraft, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
 import { isStandbyClusterTerm } from '../../context/standby-cluster.ts';
 import { allowsHandover } from '../../questions/election/handover.ts';
 import { type Asked, asked, serves } from '../../questions/switchover/asked.ts';
 import { dueOf } from '../../questions/switchover/due.ts';
 import { nextStandbys } from '../../questions/switchover/next-standbys.ts';
+import { awaitedReplay, isPreparing, readyToStop } from '../../questions/switchover/ready-to-stop.ts';
 import { chooseSuccessor } from '../../questions/switchover/successor.ts';
-import { syncNamesOfTerm } from '../server/down.ts';
-import { awaitedReplay, isPreparing, readyToStop } from './before-stop.ts';
 
 /** How long a stopped leader waits for the positions of the candidate's future synchronous standbys. */
 const STANDBYS_WAIT_MS = 500;

@@ -2,9 +2,11 @@
 // max_standby_streaming_delay. If the leader needs this replica as a synchronous standby, the query has to end.
 import { containsName } from '../../../election/union.ts';
 import { isNeverSync } from '../../../model/sync-tags.ts';
-import { type Context, leaderServes, memberOf, type Ruling, settingsWith, startJob } from '../../context/context.ts';
+import { settingsWith } from '../../actions/settings.ts';
+import { type Context, leaderServes, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { targetToFollow } from '../../questions/slots/slot-context.ts';
+import { type Ruling, startJob } from '../../context/ruling.ts';
+import { targetToFollow } from '../../questions/replica/whom-to-follow.ts';
 
 /** The time that other replicas get to become synchronous first. */
 const GRACE_MS = 2_000;

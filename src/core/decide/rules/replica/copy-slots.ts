@@ -1,27 +1,20 @@
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
-import type { LogicalSlotCopy } from '../../../model/logical-slot.ts';
+import { scheduledMs } from '../../../model/timestamp.ts';
 import { carriesSlots } from '../../../slots/carried-slots.ts';
-import { slotsToCopy } from '../../../slots/plan-slots.ts';
-import type { WantedSlot } from '../../../slots/wanted-slots.ts';
-import {
-  type Context,
-  followTarget,
-  leaderServes,
-  type Ruling,
-  settingsGiven,
-  settingsWith,
-  startJob,
-} from '../../context/context.ts';
+import { leaveSyncFirst } from '../../actions/leave-sync.ts';
+import { settingsGiven, settingsWith } from '../../actions/settings.ts';
+import { type Context, followTarget } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { awaitReplacement, whyNotMyTurn } from '../../questions/slots/copy-turn.ts';
-import { slotInputOf, targetToFollow } from '../../questions/slots/slot-context.ts';
-import { scheduledMs } from '../../questions/switchover/due.ts';
+import { type Ruling, startJob } from '../../context/ruling.ts';
+import { following, targetToFollow } from '../../questions/replica/whom-to-follow.ts';
+import { isListedStandby, substitutes, whyNotMyTurn } from '../../questions/slots/copy-turn.ts';
+import { slotsWanted } from '../../questions/slots/slots-ready.ts';
 
 /**
  * A standby cannot create logical slots before PostgreSQL 16, and never at the leader's position, so the slot files are
  * copied. That needs a restart, so members take turns, and only while nothing else is happening.
  */
-export function copyLogicalSlots(ctx: Context, standby: StandbyStatus): Ruling | undefined {
+function copyLogicalSlots(ctx: Context, standby: StandbyStatus): Ruling | undefined {
   const wanted = slotsWanted(ctx, standby);
   const names = wanted.map(({ name }) => name).join(', ');
   const from = ctx.leader === undefined ? undefined : followTarget(ctx, ctx.leader.name);
@@ -54,20 +47,6 @@ function forgetWait({ mem: { slots } }: Context): Ruling | undefined {
   if (slots.copyWantedMs === undefined) return undefined;
   const memory = { slots: { ...slots, copyWantedMs: undefined } };
   return { why: 'no logical slot is waiting to be copied', level: 'DEBUG', memory, wakeInMs: LIMITS.paceMs };
-}
-
-/** Only slots that the leader publishes, and whose catalog rows it retains for this member. */
-export function slotsWanted(ctx: Context, standby: StandbyStatus): readonly LogicalSlotCopy[] {
-  const isFed = standby.receiver?.status === 'streaming' && standby.replayedAll && ctx.mem.appliedFeedback;
-  if (!isFed || !leaderServes(ctx) || ctx.config.paused) return [];
-  const input = slotInputOf(ctx, true);
-  if (input === undefined) return [];
-  const there = new Set(input.actual.map(({ name }) => name));
-  return slotsToCopy(input).flatMap((slot: WantedSlot) => {
-    if (slot.kind !== 'logical') return [];
-    const { name, database, plugin } = slot;
-    return [{ name, database, plugin, isThere: there.has(name) }];
-  });
 }
 
 /**
@@ -104,4 +83,23 @@ function votersDown(ctx: Context): string | undefined {
 function turnOf(ctx: Context): number {
   const names = (ctx.view?.members ?? []).map(({ name }) => name).filter((name) => name !== ctx.leader?.name);
   return Math.max(0, names.toSorted().indexOf(ctx.me)) % LIMITS.copyTurns;
+}
+
+/** Keeps a synchronous standby running until it has left /sync. Without a spare it stays there, and commits wait for its restart. */
+function awaitReplacement(ctx: Context, what: string): Ruling | undefined {
+  if (!isListedStandby(ctx, ctx.me) || substitutes(ctx).length < ctx.config.synchronousNodeCount) return undefined;
+  const copyTurnMs = ctx.mem.slots.copyTurnMs ?? ctx.nowMs;
+  // A quorum already includes the spare. Otherwise the leader may keep this member, for example because of its site.
+  if (ctx.config.synchronousMode === 'quorum' || ctx.nowMs - copyTurnMs > LIMITS.copyReplaceMs)
+    return leaveSyncFirst(ctx, what);
+  return {
+    why: `${what}: waiting for another replica to become the synchronous standby`,
+    memory: { slots: { ...ctx.mem.slots, copyTurnMs } },
+    wakeInMs: LIMITS.nudgeMs,
+  };
+}
+
+export function copySlots(ctx: Context): Ruling | undefined {
+  const it = following(ctx);
+  return it === undefined || ctx.paused ? undefined : copyLogicalSlots(ctx, it.standby);
 }

@@ -1,69 +1,29 @@
 import { containsName } from '../../../election/union.ts';
-import type { LeaderKey } from '../../../model/cluster.ts';
 import type { FollowTarget } from '../../../model/job.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import type { Memory } from '../../../model/memory.ts';
 import { judgeDivergence } from '../../../recovery/divergence.ts';
 import { sameUpstream } from '../../../topology/upstream.ts';
 import { whomToFollow } from '../../../topology/whom-to-follow.ts';
-import { recordedHere } from '../../actions/healing.ts';
 import { resumePausedReplay } from '../../actions/paused-replay.ts';
-import {
-  type Context,
-  hasNewSettings,
-  isTagged,
-  leaderServes,
-  memberOf,
-  type Rule,
-  type Ruling,
-  settingsGiven,
-  settingsWith,
-  startJob,
-} from '../../context/context.ts';
+import { hasNewSettings, settingsGiven, settingsWith } from '../../actions/settings.ts';
+import { cutOffForElection, voteWithdrawal } from '../../actions/voting.ts';
+import { type Context, isTagged, leaderServes, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import { type Rule, type Ruling, startJob } from '../../context/ruling.ts';
 import { allowsHandover, deferralMs } from '../../questions/election/handover.ts';
-import { cutOffForElection, expectsLockAfterCrash } from '../../questions/election/may-win.ts';
-import { suspected } from '../../questions/election/suspicion.ts';
-import { whyNotMe } from '../../questions/election/why-not-me.ts';
+import { expectsLockAfterCrash } from '../../questions/election/may-win.ts';
 import { isLeaderStandby, leaderLine } from '../../questions/replica/leader-line.ts';
-import { targetToFollow } from '../../questions/slots/slot-context.ts';
+import { recordedHere } from '../../questions/replica/repair-source.ts';
+import { type Following, following, targetToFollow } from '../../questions/replica/whom-to-follow.ts';
 import { dueOf } from '../../questions/switchover/due.ts';
 import { expectedStandbys } from '../../questions/switchover/next-standbys.ts';
-import { mayStream } from '../server/down.ts';
 import { slotTask } from '../../tasks/slot-tasks.ts';
 import { unblockNeededStandby } from './blocked-standby.ts';
-import { copyLogicalSlots } from './copy-slots.ts';
-
-interface Following {
-  readonly leader: LeaderKey;
-  readonly standby: StandbyStatus;
-}
-
-function following(ctx: Context): Following | undefined {
-  const { leader, standby } = ctx;
-  if (leader === undefined || leader.name === ctx.me || standby === undefined) return undefined;
-  return { leader, standby };
-}
+import { copySlots } from './copy-slots.ts';
 
 function upstreamName({ topology, me }: Context, { leader }: Following): string {
   return whomToFollow(topology, me) ?? leader.name;
-}
-
-/** etcd must confirm that the vote is withdrawn before this member streams again (docs/internals/safety.md). */
-export function withdraw(ctx: Context): Ruling | undefined {
-  if (ctx.leader === undefined || ctx.leader.name === ctx.me || ctx.held !== undefined || mayStream(ctx))
-    return undefined;
-  if (suspected(ctx) !== undefined) return undefined;
-  const hasVote = ctx.view?.votes.some((vote) => vote.name === ctx.me) ?? false;
-  if (!hasVote && !ctx.obs.unsettled.has('vote'))
-    return { why: 'the vote has been withdrawn', level: 'DEBUG', memory: { vote: undefined }, wakeInMs: 0 };
-  return {
-    why: [whyNotMe(ctx), `${ctx.leader.name} is the leader; withdrawing this member's vote`]
-      .filter((part) => part !== undefined)
-      .join('; '),
-    steps: [{ kind: 'withdrawVote', term: ctx.leader.term }],
-    wakeInMs: LIMITS.paceMs,
-  };
 }
 
 /** The leader has acquired the lock and is not promoted yet, and this member receives no WAL. */
@@ -222,11 +182,6 @@ function keepSlots(ctx: Context): Ruling | undefined {
   return { why, level, steps, memory, events, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-function copySlots(ctx: Context): Ruling | undefined {
-  const it = following(ctx);
-  return it === undefined || ctx.paused ? undefined : copyLogicalSlots(ctx, it.standby);
-}
-
 function resumeReplay(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   return it && resumePausedReplay(ctx, it.standby);
@@ -302,7 +257,7 @@ function secondary(ctx: Context): Ruling | undefined {
 }
 
 export const REPLICA_RULES: readonly Rule[] = [
-  { id: 'R10', title: 'withdraw the vote once there is a leader', match: withdraw },
+  { id: 'R10', title: 'withdraw the vote once there is a leader', match: voteWithdrawal },
   { id: 'R15', title: 'follow the winner early if its commits will wait for this member', match: followWinner },
   { id: 'R18', title: 'wait briefly for the winner to be promoted', match: awaitPromotion },
   { id: 'R20', title: 'disconnect from a former leader', match: cutOff },

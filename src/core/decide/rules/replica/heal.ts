@@ -10,22 +10,20 @@ import type { Memory } from '../../../model/memory.ts';
 import { isMigrating } from '../../../model/migration.ts';
 import type { ReplayStall } from '../../../model/readiness.ts';
 import { isOverwritten } from '../../../model/restore.ts';
-import { judgeDivergence, localEndOf } from '../../../recovery/divergence.ts';
 import { troubleProblem } from '../../../recovery/trouble.ts';
 import { whomToFollow } from '../../../topology/whom-to-follow.ts';
-import { healing, isVoter, recordedHere } from '../../actions/healing.ts';
-import { endLeavingSync, isVoterOfLeader, leaveSyncFirst, leaveSyncForRepair } from '../../actions/leave-sync.ts';
+import { healing } from '../../actions/healing.ts';
+import { endLeavingSync, leaveSyncFirst, leaveSyncForRepair } from '../../actions/leave-sync.ts';
 import { setAsideStep } from '../../actions/unrewindable.ts';
-import { type Context, leaderServes, type Rule, type Ruling, startJob } from '../../context/context.ts';
+import { type Context, leaderServes } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asDebug, withHint } from '../../context/ruling.ts';
-import { isReplayStuck } from '../../memory/note-healing.ts';
+import { asDebug, type Rule, type Ruling, startJob, withHint } from '../../context/ruling.ts';
 import { suspected } from '../../questions/election/suspicion.ts';
+import { isVoter, isVoterOfLeader } from '../../questions/members/sync-standbys.ts';
 import { cloneTurn } from '../../questions/replica/clone-turn.ts';
-import { leaderLine } from '../../questions/replica/leader-line.ts';
-import { repairSource } from '../../questions/replica/repair-source.ts';
-import { isAdvancing } from '../../questions/server/progress.ts';
-import { targetToFollow } from '../../questions/slots/slot-context.ts';
+import { repairSource, whyStartCannotFinish } from '../../questions/replica/repair-source.ts';
+import { targetToFollow } from '../../questions/replica/whom-to-follow.ts';
+import { isReplayStuck } from '../../questions/server/progress.ts';
 
 const STALL_ERRORS: Readonly<Record<ReplayStall, () => Problem>> = {
   blocked: REPLICATION_ERRORS.replayStuck,
@@ -130,27 +128,6 @@ function setAsideForeign(ctx: Context): Ruling | undefined {
     why: 'reinitialize: moving aside the contents of the data directory',
     steps: [setAsideStep(ctx, { work: 'diverged' }, 'moveAside')],
   };
-}
-
-/** A diverged standby never accepts connections, so its position is read from pg_control. */
-function divergedByControl(ctx: Context): string | undefined {
-  const { postgres } = ctx.obs;
-  if (postgres.data.kind !== 'cluster' || postgres.sql.kind === 'seen' || recordedHere(ctx)?.verdict === 'none')
-    return undefined;
-  const { control } = postgres.data;
-  const line = leaderLine(ctx);
-  const local = control.state === 'in archive recovery' ? localEndOf(control) : undefined;
-  if (local === undefined || line === undefined) return undefined;
-  const verdict = judgeDivergence(local, line);
-  return verdict.kind === 'diverged' ? verdict.why : undefined;
-}
-
-/** Why a starting standby will never accept connections; undefined if it still may. */
-export function whyStartCannotFinish(ctx: Context, forMs: number): string | undefined {
-  if (forMs < LIMITS.walGoneMs || isAdvancing(ctx) || repairSource(ctx)?.serves !== true) return undefined;
-  const { trouble } = ctx.obs.postgres;
-  if (trouble?.kind === 'walRemoved' || trouble?.kind === 'diverged') return trouble.text;
-  return divergedByControl(ctx);
 }
 
 /** Stops a standby that is still starting after its start job was cancelled, or that a previous agent started. */

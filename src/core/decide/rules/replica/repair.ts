@@ -4,8 +4,9 @@ import type { DivergenceCause } from '../../../model/divergence-record.ts';
 import type { ControlData } from '../../../model/local-postgres.ts';
 import { isFreshlyUpgraded } from '../../../model/restore.ts';
 import { localEndOf } from '../../../recovery/divergence.ts';
-import { healing, isVoter, recordedHere } from '../../actions/healing.ts';
+import { healing } from '../../actions/healing.ts';
 import { leaveSyncForRepair } from '../../actions/leave-sync.ts';
+import { settingsWith } from '../../actions/settings.ts';
 import {
   type Disposal,
   disposalForReclone,
@@ -16,19 +17,12 @@ import {
   type RewindProblem,
   setAsideStep,
 } from '../../actions/unrewindable.ts';
-import {
-  type Context,
-  controlOf,
-  memberOf,
-  type Rule,
-  type Ruling,
-  settingsWith,
-  startJob,
-} from '../../context/context.ts';
+import { type Context, controlOf, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError } from '../../context/ruling.ts';
+import { asError, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
 import { leadsStandby } from '../../context/standby-cluster.ts';
-import { type RepairSource, repairSource, suspicionOf } from '../../questions/replica/repair-source.ts';
+import { isVoter } from '../../questions/members/sync-standbys.ts';
+import { recordedHere, type RepairSource, repairSource, suspicionOf } from '../../questions/replica/repair-source.ts';
 
 /** The next step for a stopped member that cannot replicate with its current data. */
 type Repair =

@@ -4,19 +4,10 @@ import type { Problem } from '../../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { leaderMember } from '../../../layout/decode-cluster.ts';
 import type { Memory } from '../../../model/memory.ts';
-import type { Observation } from '../../../model/observation.ts';
-import { known } from '../../../model/seen.ts';
-import { type Context, type Ruling, startJob } from '../../context/context.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import { type Ruling, startJob } from '../../context/ruling.ts';
 import { failingSessions, needsRestart } from '../../questions/server/own-fitness.ts';
-
-/** Set when replay has failed for lack of room. It ends when the server streams or is the primary. */
-export function needsLockRoomNow({ needsLockRoom, role }: Memory, { postgres }: Observation): boolean {
-  const sql = known(postgres.sql);
-  if (sql !== undefined) return needsLockRoom && sql.kind === 'standby' && sql.receiver?.status !== 'streaming';
-  const hasExited = postgres.postmaster === undefined && role === 'replica' && postgres.trouble?.kind === 'lockTable';
-  return needsLockRoom || hasExited;
-}
 
 /**
  * A leader that cannot start keeps the lock until another member is fit, so the election waits for this restart. Without a leader, a

@@ -2,33 +2,23 @@
 // restart with crash recovery.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { unionOf } from '../../../election/union.ts';
-import { known } from '../../../model/seen.ts';
 import { releaseStep } from '../../actions/release.ts';
-import { type Context, controlOf, type Rule, type Ruling } from '../../context/context.ts';
+import { type Context, controlOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import type { Rule, Ruling } from '../../context/ruling.ts';
 import { allowsHandover } from '../../questions/election/handover.ts';
 import {
+  awaitedStandbys,
   backlogBytes,
-  backlogLimitBytes,
   crashChoice,
   fasterStandbys,
+  isDownAndIdle,
   isHandoverEnabled,
   recoveryBytes,
-  reportedStatus,
+  restartWork,
 } from '../../questions/leader/crash-choice.ts';
+import { runningOthers } from '../../questions/members/sync-standbys.ts';
 import { leaderLine } from '../../questions/replica/leader-line.ts';
-import { runningOthers } from '../../tasks/sync-task.ts';
-
-function isDownAndIdle(ctx: Context): boolean {
-  return controlOf(ctx) !== undefined && ctx.obs.job === undefined;
-}
-
-/** The work towards a restart in place that is running now. */
-function restartWork({ obs: { job, postgres } }: Context): 'check' | 'recovery' | undefined {
-  if (job === undefined || job.cancelled) return undefined;
-  if (job.job.kind === 'checkWal') return 'check';
-  return job.job.kind === 'startPrimary' && postgres.starting ? 'recovery' : undefined;
-}
 
 /** Ends a restart in place that a standby would beat. D12 releases the lock only once no process is left. */
 function interruptRestart(ctx: Context): Ruling | undefined {
@@ -81,24 +71,6 @@ function handOver(ctx: Context): Ruling | undefined {
     ],
     wakeInMs: LIMITS.paceMs,
   };
-}
-
-/** The synchronous standbys, while the choice waits for their first answers. */
-function awaitedStandbys(ctx: Context): readonly string[] {
-  const choice = crashChoice(ctx);
-  if (choice === undefined || !isDownAndIdle(ctx) || backlogLimitBytes(ctx, choice) < 0) return [];
-  if (ctx.nowMs - (ctx.mem.goneMs ?? -Infinity) >= LIMITS.crashAnswerMs) return [];
-  const isAwaited = (name: string): boolean => {
-    const answer = ctx.obs.peers.get(name);
-    return answer === undefined || (known(answer) !== undefined && reportedStatus(ctx, name, choice) === undefined);
-  };
-  return choice.voters.some((name) => isAwaited(name)) ? choice.voters : [];
-}
-
-/** The synchronous standbys to ask now whether they can take over. They are asked throughout a restart in place. */
-export function standbysToAsk(ctx: Context): readonly string[] {
-  if (restartWork(ctx) === undefined) return awaitedStandbys(ctx);
-  return ctx.nowMs - ctx.mem.probedMs >= LIMITS.crashProbeMs ? (crashChoice(ctx)?.voters ?? []) : [];
 }
 
 function askStandbys(ctx: Context): Ruling | undefined {

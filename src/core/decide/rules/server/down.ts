@@ -1,45 +1,21 @@
 import { POSTGRES_ERRORS } from '../../../../errors/postgres.ts';
 import type { Problem } from '../../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
-import type { FollowTarget } from '../../../model/job.ts';
 import { isCrashed } from '../../../recovery/divergence.ts';
-import { namesToRestartWith } from '../../../sync/first-names.ts';
 import { healing } from '../../actions/healing.ts';
 import { releaseStep } from '../../actions/release.ts';
+import { settingsGiven, settingsWith, syncNamesOfTerm } from '../../actions/settings.ts';
 import { disposalOf, recloneBroken } from '../../actions/unrewindable.ts';
-import {
-  claimedTimeline,
-  type Context,
-  controlOf,
-  leaderServes,
-  type Rule,
-  type Ruling,
-  settingsGiven,
-  settingsWith,
-  startJob,
-  syncManner,
-} from '../../context/context.ts';
+import { claimedTimeline, type Context, controlOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, asDebug } from '../../context/ruling.ts';
-import { isStandbyClusterTerm, leadsStandby, remoteText, remoteToFollow } from '../../context/standby-cluster.ts';
-import { mayOthersLead } from '../../failover/may-others-lead.ts';
+import { asDebug, asError, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { isStandbyClusterTerm, remoteText } from '../../context/standby-cluster.ts';
 import { allowsHandover } from '../../questions/election/handover.ts';
-import { isFailoverPossible } from '../../questions/members/could-lead.ts';
+import { isStartOverdue, startLimitText } from '../../questions/leader/start-overdue.ts';
+import { isFailoverPossible, mayOthersLead } from '../../questions/members/could-lead.ts';
 import { repairSource } from '../../questions/replica/repair-source.ts';
+import { leaderToStartWith } from '../../questions/replica/whom-to-follow.ts';
 import { isAdvancing } from '../../questions/server/progress.ts';
-import { targetToFollow } from '../../questions/slots/slot-context.ts';
-import { isStartOverdue, startLimitText } from './slow-start.ts';
-
-/**
- * The `synchronous_standby_names` to start with: every voter in /sync, plus any standby that an in-flight write of
- * /sync may add. Those standbys were already in the previous setting.
- */
-export function syncNamesOfTerm(ctx: Context): string | undefined {
-  const { view, mem, config } = ctx;
-  if (view?.sync.value.leader === ctx.me) return namesToRestartWith(view.sync.value, mem.syncNamesSet, syncManner(ctx));
-  // /sync was deleted, or etcd was restored from a snapshot. That is no reason to stop waiting for the standbys.
-  return config.synchronousMode === 'off' || mem.syncNamesSeen === '' ? undefined : mem.syncNamesSeen;
-}
 
 function startPrimary(ctx: Context, why: string): Ruling {
   const syncNames = syncNamesOfTerm(ctx);
@@ -197,14 +173,6 @@ function recoverCrash(ctx: Context): Ruling | undefined {
   );
 }
 
-/** The upstream to start a standby with. A member whose vote exists, or may exist, must not stream. */
-export function leaderToStartWith(ctx: Context): FollowTarget | undefined {
-  const { leader } = ctx;
-  if (leadsStandby(ctx)) return remoteToFollow(ctx);
-  if (leader === undefined || leader.name === ctx.me || !leaderServes(ctx) || !mayStream(ctx)) return undefined;
-  return targetToFollow(ctx);
-}
-
 /**
  * A rewound standby needs the leader's WAL to become consistent. If it was started with no upstream or with a former
  * leader, it accepts no queries and a reload does not help, so it is stopped and started again.
@@ -238,12 +206,6 @@ function startStandby(ctx: Context): Ruling | undefined {
       remoteGiven: remoteText(follow),
     },
   };
-}
-
-/** etcd has confirmed that this member has no vote. */
-export function mayStream(ctx: Context): boolean {
-  const hasVote = ctx.view?.votes.some((vote) => vote.name === ctx.me) ?? true;
-  return !hasVote && ctx.mem.vote === undefined && !ctx.obs.unsettled.has('vote');
 }
 
 export const DOWN_RULES: readonly Rule[] = [

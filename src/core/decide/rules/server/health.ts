@@ -5,14 +5,15 @@ import type { Memory } from '../../../model/memory.ts';
 import type { Unfit } from '../../../model/memory/server.ts';
 import { stopForCandidate } from '../../actions/planned-stop.ts';
 import { releaseStep } from '../../actions/release.ts';
-import type { Context, EventDraft, HeldLease, Rule, Ruling } from '../../context/context.ts';
+import type { Context, HeldLease } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, asWarning } from '../../context/ruling.ts';
+import { asError, asWarning, type EventDraft, type Rule, type Ruling } from '../../context/ruling.ts';
 import { brokenLink } from '../../questions/leader/broken-link.ts';
 import { lastingLockout } from '../../questions/leader/locked-out.ts';
-import { couldCommitWithoutMe, machineFault } from '../../questions/server/machine-fault.ts';
+import { betterOff, couldCommitWithoutMe } from '../../questions/members/could-lead.ts';
+import { machineFault } from '../../questions/server/machine-fault.ts';
 import { missingVolumeProblem, needsRestart } from '../../questions/server/own-fitness.ts';
-import { betterOff, storageBarsStart, unfitOf, walFreeMiB } from '../../questions/server/unfit.ts';
+import { storageBarsStart, unfitOf, walFreeMiB } from '../../questions/server/unfit.ts';
 
 interface UnfitLeader {
   readonly held: HeldLease;

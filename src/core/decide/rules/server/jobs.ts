@@ -1,15 +1,16 @@
 import { JOB_KINDS, jobHas } from '../../../model/job-kinds.ts';
 import type { FollowTarget, Job } from '../../../model/job.ts';
-import { type Context, leaderServes, memberOf, type Rule, type Ruling } from '../../context/context.ts';
+import { type Context, leaderServes, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import type { Rule, Ruling } from '../../context/ruling.ts';
 import { remoteTarget } from '../../context/standby-cluster.ts';
+import { mayStream } from '../../questions/election/own-vote.ts';
 import { crashChoice } from '../../questions/leader/crash-choice.ts';
+import { isStartOverdue } from '../../questions/leader/start-overdue.ts';
 import { isCloneSource } from '../../questions/replica/clone-source.ts';
+import { whyStartCannotFinish } from '../../questions/replica/repair-source.ts';
+import { leaderToStartWith, targetToFollow } from '../../questions/replica/whom-to-follow.ts';
 import { isAdvancing } from '../../questions/server/progress.ts';
-import { targetToFollow } from '../../questions/slots/slot-context.ts';
-import { whyStartCannotFinish } from '../replica/heal.ts';
-import { leaderToStartWith, mayStream } from './down.ts';
-import { isStartOverdue } from './slow-start.ts';
 
 type Copy = Extract<Job, { kind: 'clone' | 'rewind' }>;
 

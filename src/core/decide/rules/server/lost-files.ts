@@ -1,9 +1,9 @@
 // A server whose files are deleted or replaced keeps running on the ones that it has open (docs/adr/0072-lost-files.md).
 import type { Problem } from '../../../../errors/problem.ts';
 import type { Memory } from '../../../model/memory.ts';
-import type { Context, Rule, Ruling } from '../../context/context.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asDebug, asError } from '../../context/ruling.ts';
+import { asDebug, asError, type Rule, type Ruling } from '../../context/ruling.ts';
 import { isFailoverPossible } from '../../questions/members/could-lead.ts';
 import { lostFilesProblem } from '../../questions/server/own-fitness.ts';
 import { forcedCandidate, leadsWithoutDatabase } from '../../questions/wal/wal-state.ts';

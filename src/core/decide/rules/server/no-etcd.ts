@@ -1,19 +1,11 @@
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
-import {
-  type Context,
-  controlOf,
-  type HeldLease,
-  isTagged,
-  type Rule,
-  type Ruling,
-  settingsWith,
-  startJob,
-} from '../../context/context.ts';
+import { settingsWith } from '../../actions/settings.ts';
+import { type Context, controlOf, type HeldLease, isTagged } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asDebug } from '../../context/ruling.ts';
+import { asDebug, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
 import { isStandbyClusterTerm } from '../../context/standby-cluster.ts';
+import { watchdogLacks } from '../../questions/lease/watchdog.ts';
 import { storageBarsStart } from '../../questions/server/unfit.ts';
-import { watchdogLacks } from '../lease/watchdog.ts';
 import { announcedSlotTask } from '../../tasks/slot-tasks.ts';
 
 /** An agent that has just started has had no response from etcd yet. That is not an outage. */

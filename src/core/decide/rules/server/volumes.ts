@@ -1,9 +1,8 @@
 // Recovery creates the files that it does not find, so it must not run while a tablespace or the WAL directory is missing.
 import { jobHas } from '../../../model/job-kinds.ts';
-import { type Context, type Rule, type Ruling, startJob } from '../../context/context.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError } from '../../context/ruling.ts';
-import { type LaterRules, nextJob } from '../../next-job.ts';
+import { asError, type LaterRules, nextJob, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
 import { mayRefillVolumes, missingVolumeProblem } from '../../questions/server/own-fitness.ts';
 
 /** Holds back only jobs, so that the member still releases the leader lock and withdraws its vote. */

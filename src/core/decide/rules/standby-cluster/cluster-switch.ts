@@ -3,9 +3,9 @@ import { CLUSTER_SWITCH_ERRORS } from '../../../../errors/cluster-switch.ts';
 import type { Problem } from '../../../../errors/problem.ts';
 import { refusalDuringSwitch, switchOf } from '../../../model/cluster-switch.ts';
 import { comparePositions, positionToText } from '../../../model/lsn.ts';
-import { type Context, type Rule, type Ruling, startJob } from '../../context/context.ts';
+import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError } from '../../context/ruling.ts';
+import { asError, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
 import { vacant, type Vacant } from '../../questions/election/vacant.ts';
 
 /** A checkpoint now shortens the shutdown checkpoint, during which no client is served. */

@@ -7,17 +7,10 @@ import { sameUpstream } from '../../../topology/upstream.ts';
 import { resumePausedReplay } from '../../actions/paused-replay.ts';
 import { plannedStop } from '../../actions/planned-stop.ts';
 import { releaseStep } from '../../actions/release.ts';
-import {
-  type Context,
-  hasNewSettings,
-  type HeldLease,
-  type Rule,
-  type Ruling,
-  settingsGiven,
-  settingsWith,
-  startJob,
-} from '../../context/context.ts';
+import { hasNewSettings, settingsGiven, settingsWith } from '../../actions/settings.ts';
+import type { Context, HeldLease } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import { type Rule, type Ruling, startJob } from '../../context/ruling.ts';
 import { leadsStandby, remoteText, remoteToFollow } from '../../context/standby-cluster.ts';
 import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
 import { dueOf } from '../../questions/switchover/due.ts';

@@ -6,22 +6,23 @@ import type { FollowTarget } from '../../../model/job.ts';
 import { comparePositions, positionToText, type WalPosition } from '../../../model/lsn.ts';
 import type { WalFetch } from '../../../model/memory/wal.ts';
 import { sameUpstream } from '../../../topology/upstream.ts';
-import { isVoter } from '../../actions/healing.ts';
-import { type Context, followTarget, type Rule, type Ruling, settingsWith, startJob } from '../../context/context.ts';
+import { settingsWith } from '../../actions/settings.ts';
+import { type Context, followTarget } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError } from '../../context/ruling.ts';
+import { asError, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { mayStream } from '../../questions/election/own-vote.ts';
 import { positionOf, vacant, type Vacant } from '../../questions/election/vacant.ts';
+import { isVoter } from '../../questions/members/sync-standbys.ts';
 import { awaitedMembers, sourcesBeyond, type WalSource } from '../../questions/wal/wal-sources.ts';
 import {
   forcedCandidate,
   isInDoubt,
   isKeptAhead,
   isWalUnreadable,
+  lossProblem,
   lossWaitMs,
   shortfallOf,
 } from '../../questions/wal/wal-state.ts';
-import { mayStream } from '../server/down.ts';
-import { lossProblem } from './lost-wal.ts';
 
 function doubted(ctx: Context): Vacant | undefined {
   const it = vacant(ctx);

@@ -4,21 +4,27 @@ import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { probedPosition } from '../../../election/contenders.ts';
 import { jobHas } from '../../../model/job-kinds.ts';
 import type { Job } from '../../../model/job.ts';
-import { lsnToText, positionToText } from '../../../model/lsn.ts';
-import { hasWalCheckFailed, type WalLoss } from '../../../model/memory/wal.ts';
+import { hasWalCheckFailed } from '../../../model/memory/wal.ts';
 import type { PeerAnswer } from '../../../model/observation.ts';
 import { isCrashedPrimary } from '../../../recovery/divergence.ts';
-import { healing, isVoter } from '../../actions/healing.ts';
+import { healing } from '../../actions/healing.ts';
 import { leaveSyncForRepair } from '../../actions/leave-sync.ts';
 import { releaseStep } from '../../actions/release.ts';
-import { type Context, controlOf, type Rule, type Ruling, settingsWith, startJob } from '../../context/context.ts';
+import { settingsWith } from '../../actions/settings.ts';
+import { voteWithdrawal } from '../../actions/voting.ts';
+import { type Context, controlOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asDebug, asError } from '../../context/ruling.ts';
-import { type LaterRules, nextJob } from '../../next-job.ts';
+import { asDebug, asError, type LaterRules, nextJob, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { isVoter, synchronousVoters } from '../../questions/members/sync-standbys.ts';
 import { lostFilesProblem } from '../../questions/server/own-fitness.ts';
-import { forcedCandidate, isKeptAhead, leadsWithoutDatabase, lossWaitMs } from '../../questions/wal/wal-state.ts';
-import { withdraw } from '../replica/follow.ts';
-import { handOverUnchecked, synchronousVoters } from './unchecked-wal.ts';
+import {
+  forcedCandidate,
+  isKeptAhead,
+  leadsWithoutDatabase,
+  lossProblem,
+  lossWaitMs,
+} from '../../questions/wal/wal-state.ts';
+import { handOverUnchecked } from './unchecked-wal.ts';
 
 function recovers(job: Job | undefined): boolean {
   return job?.kind === 'recoverCrash' || jobHas(job, 'startsServer');
@@ -72,10 +78,6 @@ function askStandbys(ctx: Context, laterRules: LaterRules): Ruling | undefined {
     probe: ctx.nowMs - ctx.mem.probedMs >= LIMITS.paceMs ? awaited : [],
     wakeInMs: LIMITS.paceMs,
   };
-}
-
-export function lossProblem({ end, flushed }: WalLoss): Problem {
-  return REPLICATION_ERRORS.primaryLostWal({ end: lsnToText(end.lsn), flushed: positionToText(flushed) });
 }
 
 /** Recovery in place would write different WAL at positions that the standbys already have. */
@@ -135,7 +137,7 @@ function keepAhead(ctx: Context): Ruling | undefined {
   if (ctx.leader === undefined && forcedCandidate(ctx.view) !== undefined && ctx.standby !== undefined)
     return undefined;
   // A member with a vote gives no failsafe grants.
-  return withdraw(ctx) ?? keptAhead(ctx);
+  return voteWithdrawal(ctx) ?? keptAhead(ctx);
 }
 
 function keptAhead(ctx: Context): Ruling {

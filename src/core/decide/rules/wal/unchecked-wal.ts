@@ -4,17 +4,12 @@ import { containsName } from '../../../election/union.ts';
 import { hasWalCheckFailed } from '../../../model/memory/wal.ts';
 import { waitsForStandby } from '../../../sync/waiting-commits.ts';
 import { releaseStep } from '../../actions/release.ts';
-import { type Context, controlOf, type Ruling } from '../../context/context.ts';
+import { type Context, controlOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
+import type { Ruling } from '../../context/ruling.ts';
+import { betterOff } from '../../questions/members/could-lead.ts';
+import { synchronousVoters } from '../../questions/members/sync-standbys.ts';
 import { leaderLine } from '../../questions/replica/leader-line.ts';
-import { betterOff } from '../../questions/server/unfit.ts';
-
-/** The standbys in /sync, if together they have every commit that this member acknowledged. */
-export function synchronousVoters({ view, obs, mem, me }: Context): readonly string[] {
-  const isUsable =
-    view?.sync.value.leader === me && !obs.unsettled.has('sync') && waitsForStandby(mem.synchronousCommit);
-  return isUsable ? view.sync.value.voters : [];
-}
 
 /** Enough synchronous standbys for an election have answered since the crash, and one of them may lead. */
 function canStandbyTakeOver(ctx: Context): boolean {

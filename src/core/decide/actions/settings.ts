@@ -1,0 +1,75 @@
+// The settings that a step gives to PostgreSQL, including `synchronous_standby_names`.
+import { unionOf } from '../../election/union.ts';
+import type { ServerSettings } from '../../model/job.ts';
+import type { Memory } from '../../model/memory.ts';
+import type { SynchronousMode } from '../../settings/dynamic-config.ts';
+import { carriesSlots } from '../../slots/carried-slots.ts';
+import { namesOfNewTerm, namesToRestartWith } from '../../sync/first-names.ts';
+import type { Context } from '../context/context.ts';
+
+/** The server settings to apply. `syncNames` is the value of synchronous_standby_names. */
+export function settingsWith(ctx: Context, syncNames: string | undefined): ServerSettings {
+  const { parameters, pgHba, pgIdent } = ctx.config;
+  const feedback = ctx.wantsFeedback ? { hotStandbyFeedback: true } : {};
+  const { recovery } = ctx;
+  const managesSync = ctx.config.synchronousMode !== 'off';
+  return {
+    parameters,
+    pgHba,
+    pgIdent,
+    syncNames,
+    managesSync,
+    ...feedback,
+    ...(carriesSlots(ctx.config) && { managesStandbySlots: true }),
+    ...(recovery && { recovery }),
+    ...(ctx.held && leaderSettings(ctx)),
+  };
+}
+
+/** Where the guard is not armed, the agent restarts nothing, so PostgreSQL must recover from a crash by itself. */
+export function leaderSettings({ paused, config }: Context): Pick<ServerSettings, 'exitsAfterCrash'> {
+  return paused || config.standbyCluster !== undefined ? {} : { exitsAfterCrash: true };
+}
+
+/** The options that determine the form of synchronous_standby_names. */
+export function syncManner({ config }: Context): { readonly mode: SynchronousMode; readonly strict: boolean } {
+  return { mode: config.synchronousMode, strict: config.synchronousModeStrict };
+}
+
+/** What to remember when settings are applied to the server. */
+export function settingsGiven(ctx: Context): Pick<Memory, 'appliedConfig' | 'appliedLocal' | 'appliedFeedback'> {
+  return {
+    appliedConfig: ctx.view && (ctx.obs.self.settings ?? ctx.view.config).revision,
+    appliedLocal: ctx.obs.self.localRevision,
+    appliedFeedback: ctx.wantsFeedback,
+  };
+}
+
+/** /config or the local file has changed since settings were last applied. False while etcd is unreachable. */
+export function hasNewSettings(ctx: Context): boolean {
+  const { appliedConfig, appliedLocal, appliedFeedback } = settingsGiven(ctx);
+  const { mem } = ctx;
+  if (appliedConfig === undefined) return false;
+  const isSame = appliedLocal === mem.appliedLocal && appliedFeedback === mem.appliedFeedback;
+  return appliedConfig !== mem.appliedConfig || !isSame;
+}
+
+/** A new term first waits for every member that could elect another leader. /sync may shrink only afterwards. */
+export function initialSyncNames(ctx: Context, joining: readonly string[] = []): string | undefined {
+  if (ctx.view === undefined) return undefined;
+  const others = [...new Set([...unionOf(ctx.view), ...joining])].filter(
+    (name) => name.toLowerCase() !== ctx.me.toLowerCase(),
+  );
+  return namesOfNewTerm(others.toSorted(), ctx.view.sync.value.quorum, syncManner(ctx));
+}
+
+/**
+ * The `synchronous_standby_names` to start with: every voter in /sync, plus any standby that an in-flight write of
+ * /sync may add. Those standbys were already in the previous setting.
+ */
+export function syncNamesOfTerm(ctx: Context): string | undefined {
+  const { view, mem, config } = ctx;
+  if (view?.sync.value.leader === ctx.me) return namesToRestartWith(view.sync.value, mem.syncNamesSet, syncManner(ctx));
+  // /sync was deleted, or etcd was restored from a snapshot. That is no reason to stop waiting for the standbys.
+  return config.synchronousMode === 'off' || mem.syncNamesSeen === '' ? undefined : mem.syncNamesSeen;
+}

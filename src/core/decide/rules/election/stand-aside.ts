@@ -1,0 +1,144 @@
+import { HA_ERRORS } from '../../../../errors/ha.ts';
+import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
+import { reindexBar } from '../../../election/reindex-bar.ts';
+import { bytesBehind, clusterTimeline, isOnOldTimeline } from '../../../election/remembered.ts';
+import { containsName, currentVotes, unionOf } from '../../../election/union.ts';
+import type { FailoverRequest } from '../../../model/cluster.ts';
+import { isNeverLeader } from '../../../model/tags.ts';
+import { sizeText } from '../../../model/units.ts';
+import { acquireAsWinner } from '../../actions/take-over.ts';
+import { type Context, memberOf, tagsOf } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import type { Ruling } from '../../context/ruling.ts';
+import { isNamed, positionOf, vacant, type Vacant } from '../../questions/election/vacant.ts';
+import { watchdogLacks } from '../../questions/lease/watchdog.ts';
+import { betterOff, mayOthersLead } from '../../questions/members/could-lead.ts';
+import { storageBarsStart, unfitOf } from '../../questions/server/unfit.ts';
+import { isStuckAtLostFiles, leadsDespiteLoss } from '../../questions/wal/wal-state.ts';
+
+/** The requested candidate, for as long as it can be expected to acquire the leader lock. */
+function namedCandidate(ctx: Context, request: FailoverRequest | undefined, waitedMs: number): string | undefined {
+  const name = request?.candidate;
+  if (name === undefined || name === ctx.me) return name;
+  const able = memberOf(ctx, name)?.data.state === 'running' && !isNeverLeader(tagsOf(ctx, name));
+  return able && waitedMs < LIMITS.namedCandidateWaitMs ? name : undefined;
+}
+
+/** Promotion needs writable storage. A slow or nearly full member is better than no leader, once the others have had their turn. */
+function unfitNow(ctx: Context, waitedMs: number): string | undefined {
+  const bars = storageBarsStart(ctx);
+  if (bars !== undefined) return `cannot become the leader: ${bars.why}`;
+  const unfit = unfitOf(ctx);
+  if (unfit === undefined || waitedMs >= LIMITS.unfitAsideMs) return undefined;
+  const [other] = betterOff(ctx, unfit);
+  return other === undefined ? undefined : `${unfit.why}; leaving the leader lock to ${other.name}, which is healthier`;
+}
+
+/** A member that acquired the leader lock only to release it would repeatedly keep the others from it. */
+function unableNow(ctx: Context, waitedMs: number): string | undefined {
+  const { guard } = ctx.obs;
+  if (guard.kind === 'unanswered') return `cannot become the leader because the guard does not answer: ${guard.why}`;
+  const unfit = unfitNow(ctx, waitedMs);
+  if (unfit !== undefined) return unfit;
+  const lack = watchdogLacks(ctx);
+  if (lack !== undefined) return HA_ERRORS.requiredWatchdogUnusable({ reason: lack }).message;
+  const leftMs = ctx.mem.standAsideUntilMs - ctx.nowMs;
+  return leftMs > 0 ? `leaving the leader lock to other members for ${Math.ceil(leftMs / 1000)} s` : undefined;
+}
+
+/** The vote keeps the received position. A lower one would let a member without the acknowledged commits win. */
+export function unreadableWal(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it?.standby.hasUnreadableWal !== true || mayLoseUnreplayed(ctx, it)) return undefined;
+  if (it.waitedMs < LIMITS.voteWaitMs)
+    return { why: 'waiting for replay to read the WAL that was received', level: 'DEBUG', wakeInMs: LIMITS.paceMs };
+  const size = sizeText(it.standby.receivedLsn - it.standby.replayedLsn);
+  const problem = REPLICATION_ERRORS.unreadableWalBarsPromotion({ size });
+  return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
+}
+
+function mayLoseUnreplayed(ctx: Context, { view, standby }: Vacant): boolean {
+  const { me, config } = ctx;
+  if (isStuckAtLostFiles(ctx, view)) return true;
+  const request = view.failover.value;
+  if (request?.candidate === me) return request.leader === undefined;
+  const behind = bytesBehind(view, { timeline: standby.timeline, lsn: standby.replayedLsn });
+  return unionOf(view).length === 0 && behind <= BigInt(config.maximumLagOnFailoverBytes);
+}
+
+export function otherSortOrder(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || reindexBar(it.view, ctx.me, { kornak: ctx.obs.postgres.fitness }) === undefined)
+    return undefined;
+  const problem = REPLICATION_ERRORS.reindexBarsPromotion({ member: ctx.me });
+  return { why: problem.message, level: 'WARNING', problem, wakeInMs: LIMITS.primaryQuietMs };
+}
+
+export function standAside(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined) return undefined;
+  const { waitedMs } = it;
+  const why = unableNow(ctx, waitedMs);
+  if (why !== undefined) return { why, wakeInMs: LIMITS.paceMs };
+  const request = it.view.failover.value;
+  const named = namedCandidate(ctx, request, waitedMs);
+  if (named !== undefined && named !== ctx.me)
+    return {
+      why: `waiting for the requested candidate, ${named}, to acquire the leader lock`,
+      wakeInMs: LIMITS.paceMs,
+    };
+  const leaving = request?.leader === ctx.me && waitedMs < LIMITS.switchedAwayMs;
+  return leaving && mayOthersLead(ctx)
+    ? {
+        why: 'waiting for another member to acquire the leader lock after the switchover',
+        level: 'DEBUG',
+        wakeInMs: LIMITS.paceMs,
+      }
+    : undefined;
+}
+
+/**
+ * A member outside /sync may lack acknowledged commits. It leads only if an operator names it and no synchronous member
+ * takes over.
+ */
+export function outsider(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  const union = it === undefined ? [] : unionOf(it.view);
+  if (it === undefined || union.length === 0 || containsName(union, ctx.me)) return undefined;
+  const why = `not acquiring the leader lock: this member is not one of the synchronous members (${union.join(', ')})`;
+  const isOrdered = isNamed(ctx, it.view) && it.view.failover.value?.leader === undefined;
+  if (!isOrdered) return { why, wakeInMs: LIMITS.primaryQuietMs };
+  const leftMs = LIMITS.outsiderWaitMs - it.waitedMs;
+  if (leftMs > 0)
+    return {
+      why: `${why}; the manual failover proceeds in ${Math.ceil(leftMs / 1000)} s unless one of them takes over`,
+      wakeInMs: LIMITS.primaryQuietMs,
+    };
+  const mine = currentVotes(it.view).filter((vote) => vote.name === ctx.me);
+  return acquireAsWinner(ctx, it, {
+    counted: mine,
+    why: `manual failover; commits that exist only on ${union.join(', ')} are lost`,
+  });
+}
+
+export function lagging(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || unionOf(it.view).length > 0 || isNamed(ctx, it.view)) return undefined;
+  const behind = bytesBehind(it.view, positionOf(it.standby));
+  if (behind <= BigInt(ctx.config.maximumLagOnFailoverBytes) || leadsDespiteLoss(ctx)) return undefined;
+  return {
+    why: `not acquiring the leader lock: ${behind} bytes behind the leader's last known position, which exceeds maximum_lag_on_failover`,
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
+}
+
+export function onOldTimeline(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || !ctx.config.checkTimeline || isNamed(ctx, it.view)) return undefined;
+  const [own, cluster] = [it.standby.timeline, clusterTimeline(it.view)];
+  if (!isOnOldTimeline(ctx.me, it.view, own)) return undefined;
+  return {
+    why: `not acquiring the leader lock: on timeline ${own} while the cluster is on timeline ${cluster}, and check_timeline is on`,
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
+}
