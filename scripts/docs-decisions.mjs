@@ -1,11 +1,11 @@
 // Generates docs/internals/decisions.md from the rules.
-import { RULES } from '../src/core/decide/rules.ts';
+import { RULES } from '../src/core/decide/rules/priority.ts';
 
 function page() {
   return `# Which rule decides
 
-Rules are evaluated in this order, and the first match decides. \`kornakctl explain\` names the rule behind the last decision.
-[The decision table](../../src/core/decide/decision-table.ts) lists the rules that can apply in each situation. \`npm run generate\` generates this page.
+Rules are evaluated in this order, and the first match decides. \`kornakctl explain\` names the rule behind the last decision. Adjacent rules may share an id.
+[The decision table](../../sim/check/decision-table.ts) lists the rules that can apply in each situation. \`npm run generate\` generates this page.
 
 ${RULES.map(({ id, title }) => `- \`${id}\` ${title}`).join('\n')}
 `;

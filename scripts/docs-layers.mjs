@@ -1,8 +1,17 @@
 // Generates everything that follows from layers.mjs.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, relative } from 'node:path';
 import { at, table } from './generated.mjs';
-import { FEATURE_LEVELS, LAYERS, POSTGRES_FOLDERS, SETUP_LEVELS, SIMULATION } from './layers.mjs';
+import {
+  CORE_LEVELS,
+  DECIDE_FLOORS,
+  FEATURE_LEVELS,
+  LAYERS,
+  POSTGRES_FOLDERS,
+  QUESTION_LEVELS,
+  SETUP_LEVELS,
+  SIMULATION,
+} from './layers.mjs';
 
 const PAGE = 'docs/internals/architecture.md';
 const UP = String.raw`^(\.\./)+`;
@@ -79,6 +88,36 @@ function postgresOverrides() {
   );
 }
 
+function levelOf(levels, name, folder) {
+  const level = levels.findIndex((names) => names.includes(name));
+  if (level < 0) throw new Error(`add src/core/${folder} to its list in scripts/layers.mjs`);
+  return level;
+}
+
+/** Both are folders of src/core, at any depth. */
+function mayImportInCore(from, to) {
+  const [[top, floor, topic], [otherTop, otherFloor, otherTopic]] = [from.split('/'), to.split('/')];
+  if (top !== otherTop) return levelOf(CORE_LEVELS, top, from) > levelOf(CORE_LEVELS, otherTop, to);
+  if (top !== 'decide' || floor === undefined) return true;
+  levelOf([Object.keys(DECIDE_FLOORS)], floor, from);
+  if (floor !== otherFloor) return DECIDE_FLOORS[floor].imports.includes(otherFloor);
+  if (floor === 'rules') return topic === undefined;
+  if (floor !== 'questions' || topic === otherTopic) return true;
+  return levelOf(QUESTION_LEVELS, topic, from) > levelOf(QUESTION_LEVELS, otherTopic, to);
+}
+
+function coreOverrides() {
+  const files = readdirSync(at('src/core'), { recursive: true, encoding: 'utf8' }).filter((it) => it.endsWith('.ts'));
+  const names = [...new Set(files.map((file) => dirname(file)))].toSorted((a, b) => (a < b ? -1 : 1));
+  return names.map((from) => {
+    const paths = names
+      .filter((to) => !mayImportInCore(from, to))
+      .map((to) => (relative(from, to) || '.').replace(/^\w/, './$&').replaceAll('.', String.raw`\.`));
+    const forbidden = { regex: `^(${paths.join('|')})/[^/]+$`, message: 'See scripts/layers.mjs.' };
+    return restrict([`src/core/${from}/*`], [...patternsOf('core', LAYERS.core), forbidden]);
+  });
+}
+
 function lintRules() {
   const pure = Object.keys(LAYERS).filter((name) => LAYERS[name].isPure);
   const overrides = [
@@ -87,6 +126,7 @@ function lintRules() {
     ...Object.entries(LAYERS).flatMap(([name, layer]) =>
       name === 'features' ? featureOverrides() : restrict([`src/${name}/**`], patternsOf(name, layer)),
     ),
+    ...coreOverrides(),
     ...postgresOverrides(),
     ...setupOverrides(),
     {
@@ -116,9 +156,23 @@ function page() {
     contents,
     codes(imports).replace('`core`', isModelOnly ? 'the model in $&' : '$&') || 'nothing',
   ]);
+  const floorRows = Object.entries(DECIDE_FLOORS).map(([name, { contents, imports }]) => [
+    codes([name]),
+    contents,
+    codes(imports) || 'none of these',
+  ]);
   const postgresRows = Object.entries(POSTGRES_FOLDERS).map(([name, contents]) => [codes([name]), contents]);
   const text = `<!-- prettier-ignore -->
 ${table(['Folder', 'Contents', 'May import'], rows)}
+
+A folder of \`core\` may import only those in an earlier group: ${CORE_LEVELS.map(codes).join('; ')}.
+
+In \`core/decide\`, \`decide.ts\` calls \`memory\`, \`rules\` and \`plan\` in that order. No file of rules imports another.
+
+<!-- prettier-ignore -->
+${table(['Folder of `decide`', 'Contents', 'May import'], floorRows)}
+
+A folder of \`questions\` may import only those in an earlier group: ${QUESTION_LEVELS.map(codes).join('; ')}.
 
 \`postgres\` has three layers: \`access\` reaches the server and its files, \`observe\` watches it, and \`jobs\` changes it. \`local-server.ts\` and
 \`fitness-checks.ts\` connect them. Each folder may import only those above it in this table, and that includes types.

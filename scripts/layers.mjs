@@ -68,6 +68,57 @@ export const LAYERS = {
 
 export const SIMULATION = { imports: [...BASE, 'runtime'], ...PURE };
 
+/** The folders of src/core. Each may import only those in earlier rows, so no two import each other. */
+export const CORE_LEVELS = [
+  ['basics'],
+  ['settings'],
+  ['model'],
+  ['election', 'layout', 'recovery', 'sync'],
+  ['topology'],
+  ['cluster-switch', 'config-change', 'explain', 'operations', 'slots', 'stop'],
+  ['decide'],
+];
+
+/**
+ * The folders of src/core/decide. Only decide.ts may import all of them. A file of rules imports no other file in `rules`, and only
+ * rules/priority.ts imports it.
+ */
+export const DECIDE_FLOORS = {
+  context: { contents: 'What a rule is given, what it returns, and the time limits', imports: [] },
+  questions: {
+    contents: 'Shared questions, such as whether a member streams or could lead. They are functions of the context',
+    imports: ['context'],
+  },
+  memory: { contents: 'Updates the memory before any rule is asked', imports: ['context', 'questions'] },
+  actions: {
+    contents: 'Steps and rulings that several rules use, such as releasing the leader lock',
+    imports: ['context', 'questions'],
+  },
+  tasks: {
+    contents: "The leader's routine work, which one rule combines",
+    imports: ['context', 'questions', 'actions'],
+  },
+  rules: {
+    contents: 'The rules by topic, and their order in `priority.ts`',
+    imports: ['context', 'questions', 'actions', 'tasks'],
+  },
+  plan: {
+    contents: 'Adds what every plan has, whichever rule decided, such as the member key and the heartbeat',
+    imports: ['context', 'questions'],
+  },
+};
+
+/** The folders of src/core/decide/questions, in the same way as those of src/core. */
+export const QUESTION_LEVELS = [
+  ['server'],
+  ['members'],
+  ['election'],
+  ['switchover', 'wal'],
+  ['replica'],
+  ['leader', 'slots'],
+  ['lease', 'member-key'],
+];
+
 /**
  * The folders of src/postgres: access to the server, observing it, and jobs that change it. Each may import only those before it.
  * Only the files directly in src/postgres may import all of them.

@@ -115,10 +115,17 @@ async function showDifference({ request, at, simulations, oldNames }) {
 
 /** Collects the rules that have not decided yet. */
 async function unreachedRules({ load }) {
-  const { RULES } = await load('core/decide/rules.js');
+  const { RULES, firstMatch } = await load('core/decide/rules/priority.js');
+  const { updateMemory } = await load('core/decide/memory/update.js');
   const rules = new Set(RULES);
-  const byId = new Map(RULES.map((rule) => [rule.id, rule]));
-  return { rules, note: (decision) => rules.delete(byId.get(decision.rule)) };
+  const pendingIds = new Set(RULES.map(({ id }) => id));
+  const note = ({ rule: id }, observation, memory) => {
+    if (!pendingIds.has(id)) return;
+    // A decision names only the id, which several rules may share.
+    rules.delete(firstMatch(updateMemory(observation, memory).ctx).rule);
+    if (![...rules].some((rule) => rule.id === id)) pendingIds.delete(id);
+  };
+  return { rules, note };
 }
 
 async function compare(file, count, oldNames) {

@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { FEATURE_LEVELS, LAYERS, POSTGRES_FOLDERS, SETUP_LEVELS } from '../../scripts/layers.mjs';
 import { buildScratchRepo, layers, repository, type ScratchRepo } from './scratch-repo.ts';
@@ -50,6 +50,28 @@ test('a folder of postgres may import only earlier ones, even for a type', () =>
     }
   }
   expect(new Set(repo.lint())).toEqual(new Set(forbidden));
+});
+
+test('no two folders of core may import each other, and no file of rules may import another', () => {
+  const files = readdirSync(join(repository, 'src/core'), { recursive: true, encoding: 'utf8' });
+  // model/memory.ts merges the records in model/memory, so the two count as one folder.
+  const names = [...new Set(files.filter((file) => file.endsWith('.ts')).map((file) => dirname(file)))].filter(
+    (name) => name !== 'model/memory',
+  );
+  for (const from of names) {
+    repo.write(`src/core/${from}/thing.ts`, 'export type Thing = 1;\n');
+    for (const [index, to] of names.entries()) {
+      const target = relative(from, `${to}/thing.ts`).replace(/^\w/, './$&');
+      repo.write(`src/core/${from}/uses-${index}.ts`, `export type { Thing } from '${target}';\n`);
+    }
+  }
+  const refused = new Set(repo.lint());
+  const mayImport = (from, to) => !refused.has(`src/core/${from}/uses-${names.indexOf(to)}.ts: no-restricted-imports`);
+  const pairs = names.flatMap((from) => names.map((to) => [from, to])).filter(([from, to]) => mayImport(from, to));
+  expect(pairs.filter(([from, to]) => from !== to && mayImport(to, from))).toEqual([]);
+  const importers = pairs.filter(([, to]) => to.startsWith('decide/rules/')).map(([from]) => from);
+  expect(new Set(importers)).toEqual(new Set(['decide', 'decide/rules']));
+  expect(mayImport('decide/rules/election', 'decide/questions/members')).toBe(true);
 });
 
 test('no folder of setup imports a file above it', () => {

@@ -8,7 +8,7 @@ import type { Options } from '../../sim/options.ts';
 import { advance } from '../../sim/run.ts';
 import { optionsOf } from '../../sim/swarm.ts';
 import { Chance } from '../../sim/time/chance.ts';
-import { RULES } from '../../src/core/decide/rules.ts';
+import { RULES } from '../../src/core/decide/rules/priority.ts';
 
 const SEED = 1;
 const HEALTHY_WITHIN_S = 120;

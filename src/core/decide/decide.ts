@@ -1,13 +1,13 @@
+// One cycle of the HA loop. To predict what a member does next, read rules/priority.ts from the top.
+// docs/internals/architecture.md describes the folders here, and which may import which.
 import type { ClusterEvent } from '../model/event.ts';
 import { type Memory, revised } from '../model/memory.ts';
 import type { Observation } from '../model/observation.ts';
 import type { Decision } from '../model/plan.ts';
-import { type Context, makeContext } from './context/context.ts';
-import { type Rule, type Ruling, toEvent } from './context/ruling.ts';
-import { withHolding } from './memory/note-election.ts';
+import { makeContext } from './context/context.ts';
+import { toEvent } from './context/ruling.ts';
 import { noteSlots } from './memory/note-slots.ts';
-import { note } from './memory/note.ts';
-import { withReplayTarget, withSuspicion } from './memory/update.ts';
+import { updateMemory } from './memory/update.ts';
 import { callbacksDue } from './plan/callbacks.ts';
 import { failsafeEvents } from './plan/failsafe-events.ts';
 import { withOutageNotice } from './plan/outage-notice.ts';
@@ -16,30 +16,27 @@ import { planOf } from './plan/plan.ts';
 import { publication } from './plan/publication.ts';
 import { releaseReportedOnce } from './plan/report-once.ts';
 import { situationOf } from './plan/situation-of.ts';
-import { FALLBACK, RULES } from './rules.ts';
-
-function firstMatch(ctx: Context): { rule: Rule; ruling: Ruling } {
-  for (const rule of RULES) {
-    const ruling = rule.match(ctx);
-    if (ruling !== undefined) return { rule, ruling: withOutageNotice(ctx, ruling) };
-  }
-  return { rule: FALLBACK, ruling: { why: FALLBACK.title } };
-}
+import { firstMatch } from './rules/priority.ts';
 
 /** Pure and total: the same observation and memory always give the same decision. */
 export function decide(obs: Observation, before: Memory): Decision {
-  const noted = note(obs, before);
-  const ctx = withReplayTarget(withHolding(withSuspicion(makeContext(obs, noted.memory))));
-  const { rule, ruling } = firstMatch(ctx);
+  // 1. Update the memory from the observation.
+  const { ctx, events: noted } = updateMemory(obs, before);
+
+  // 2. Find the first rule that matches. Its ruling has the steps, and what to remember about them.
+  const { rule, ruling: matched } = firstMatch(ctx);
+  const ruling = withOutageNotice(ctx, matched);
   const mem = revised(ctx.mem, ruling.memory ?? {});
   const after = mem === ctx.mem ? ctx : makeContext(obs, mem);
+
+  // 3. Make the plan, and remember what it publishes and reports.
   const published = publication(after);
   const callbacks = callbacksDue(after);
   const probe = peersToAsk(ctx, ruling);
   const startsJob = ruling.steps?.some((step) => step.kind === 'startJob') === true;
   const reported = releaseReportedOnce(ctx.mem, ruling);
   const events: ClusterEvent[] = [
-    ...noted.events.map((draft) => toEvent(ctx, before.jobRule ?? rule.id, draft)),
+    ...noted.map((draft) => toEvent(ctx, before.jobRule ?? rule.id, draft)),
     ...[...failsafeEvents(ctx), ...reported.events].map((draft) => toEvent(ctx, rule.id, draft)),
   ];
   return {

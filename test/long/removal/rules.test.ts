@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, TestRunner } from 'vitest';
 import type { Rule } from '../../../src/core/decide/context/ruling.ts';
-import { FALLBACK, RULES } from '../../../src/core/decide/rules.ts';
+import { FALLBACK, RULES } from '../../../src/core/decide/rules/priority.ts';
 
 const CORE_TESTS = join(import.meta.dirname, '../../unit/core');
 const files = readdirSync(CORE_TESTS, { recursive: true, encoding: 'utf8' }).filter((it) => it.endsWith('.test.ts'));
@@ -51,5 +51,5 @@ describe.each(files)('%s', async (file) => {
 });
 
 test('each rule has a test that calls decide in its body, and fails without the rule', () => {
-  expect([...uncaught].map(({ id }) => id)).toEqual([]);
+  expect([...uncaught].map(({ id, title }) => `${id} ${title}`)).toEqual([]);
 });

@@ -1,7 +1,7 @@
 // Each seed simulates ten minutes of faults followed by recovery. Safety is checked at every step, and the seeds must
 // cover enough faults and rules to be meaningful.
 import { beforeAll, describe, expect, test } from 'vitest';
-import { RULES } from '../../../src/core/decide/rules.ts';
+import { RULES } from '../../../src/core/decide/rules/priority.ts';
 import { PAUSED_PROGRAMS } from '../../../sim/fault/program-pauses.ts';
 import type { Summary } from '../../../sim/summary.ts';
 import { simulateSeeds } from '../../support/simulate-seeds.ts';

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
-import { RULES } from '../../../src/core/decide/rules.ts';
 import type { Observation } from '../../../src/core/model/observation.ts';
 import { unknown } from '../../../src/core/model/seen.ts';
 import type { StepKind } from '../../../src/core/model/plan.ts';
@@ -607,10 +606,6 @@ describe('a server that rejects the password', () => {
       steps: [],
     },
   ]);
-});
-
-test('rule ids are unique', () => {
-  expect(new Set(RULES.map((rule) => rule.id)).size).toBe(RULES.length);
 });
 
 test('nothing is written to etcd while it is unreachable', () => {

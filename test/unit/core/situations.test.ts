@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
-import { RULES } from '../../../src/core/decide/rules.ts';
+import { RULES } from '../../../src/core/decide/rules/priority.ts';
 import { ANYWHERE, DECISION_TABLE } from '../../../sim/check/decision-table.ts';
 import type { Job } from '../../../src/core/model/job.ts';
 import { memory, NOW_MS } from '../../support/core-builders.ts';
@@ -41,5 +41,5 @@ test.each(JOBS)('a primary renews its lease during any job: $kind (known failure
 test('the decision table lists exactly the defined rules', () => {
   const modes = Object.values(DECISION_TABLE).flatMap((servers) => Object.values(servers));
   const listed = new Set([...ANYWHERE, ...modes.flatMap((leads) => Object.values(leads)).flat()]);
-  expect([...listed].toSorted()).toEqual(RULES.map(({ id }) => id).toSorted());
+  expect(listed).toEqual(new Set(RULES.map(({ id }) => id)));
 });

@@ -1,4 +1,4 @@
-// Turns a catalog entry into the text, log level and error code of a ruling.
+// What a rule is, what it returns, and the parts from which rulings are built.
 import { type Problem, problemFields } from '../../../errors/problem.ts';
 import type { ClusterEvent, EventKind } from '../../model/event.ts';
 import type { Job } from '../../model/job.ts';
@@ -7,6 +7,7 @@ import type { DecisionLevel, Step } from '../../model/plan.ts';
 import type { RuleId } from '../../model/rule.ts';
 import type { Context } from './context.ts';
 
+/** A catalog entry as the text, log level and error code of a ruling. */
 type Explanation = Pick<Ruling, 'why' | 'level' | 'problem'>;
 
 export type Evidence = Readonly<Record<string, string | number | boolean | null>>;
@@ -37,7 +38,7 @@ export interface Ruling {
   readonly wakeInMs?: number;
 }
 
-/** The first rule whose `match` returns a ruling decides. Ids are stable and never reused. */
+/** The first rule whose `match` returns a ruling decides. Ids are stable and never reused, and adjacent rules may share one. */
 export interface Rule {
   readonly id: RuleId;
   readonly title: string;

@@ -198,7 +198,7 @@ function noteFencing(mem: Memory, obs: Observation): Memory {
   return revised(mem, { watchdogFailed, ...noteIsolation(mem, obs) });
 }
 
-/** Updates memory from an observation before any rule runs. */
+/** The updates that need only the observation and the earlier memory. */
 export function note(obs: Observation, before: Memory): Noted {
   const job = noteEnded(before, obs);
   const server = noteCrash(noteSyncNames(noteServer(job.memory, obs), obs), obs);

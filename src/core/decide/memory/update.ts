@@ -1,9 +1,12 @@
-import { revised } from '../../model/memory.ts';
-import type { Context } from '../context/context.ts';
+// The updates of the memory that precede the rules, in their order.
+import { type Memory, revised } from '../../model/memory.ts';
+import type { Observation } from '../../model/observation.ts';
+import { type Context, makeContext } from '../context/context.ts';
+import type { EventDraft } from '../context/ruling.ts';
 import { suspicionNow } from '../questions/election/suspicion.ts';
 import { awaitedReplay } from '../questions/switchover/ready-to-stop.ts';
 import { replayTargetNow } from '../questions/switchover/replay-target.ts';
-import { noteReportedSuspicion, noteStreamingPeers } from './note-election.ts';
+import { noteReportedSuspicion, noteStreamingPeers, withHolding } from './note-election.ts';
 import {
   noteAskedCheck,
   noteLink,
@@ -12,9 +15,16 @@ import {
   noteMissedVoters,
   noteOpenCheck,
 } from './note-leader-faults.ts';
+import { note } from './note.ts';
 
-/** Runs after the other memory updates, because it depends on them. */
-export function withSuspicion(ctx: Context): Context {
+/** `note` needs only the observation. Each later update asks questions whose answers depend on the earlier ones. */
+export function updateMemory(obs: Observation, before: Memory): { ctx: Context; events: readonly EventDraft[] } {
+  const { memory, events } = note(obs, before);
+  return { ctx: withReplayTarget(withHolding(withLeaderTrouble(makeContext(obs, memory)))), events };
+}
+
+/** What speaks against the current leader, as its standbys and the leader itself see it. None of these sees another's new value. */
+function withLeaderTrouble(ctx: Context): Context {
   const mem = revised(ctx.mem, {
     suspicion: suspicionNow(ctx),
     suspicionReportedMs: noteReportedSuspicion(ctx),
@@ -30,7 +40,7 @@ export function withSuspicion(ctx: Context): Context {
 }
 
 /** Notes the replay target before any rule runs. The candidates are asked repeatedly during the wait, each time with a new timer. */
-export function withReplayTarget(before: Context): Context {
+function withReplayTarget(before: Context): Context {
   const mem = revised(before.mem, { replayTarget: replayTargetNow(before) });
   const ctx = mem === before.mem ? before : { ...before, mem };
   return awaitedReplay(ctx) === undefined ? ctx : { ...ctx, mem: revised(mem, { switchoverAsked: undefined }) };

@@ -1,105 +1,397 @@
+// Every rule, in the order in which it is asked. The first one that matches decides, and the next cycle begins at the top again.
+// Each line has the id that the log shows, what the rule does, and its file and function. Adjacent rules may share an id.
 import type { RuleId } from '../../model/rule.ts';
+import type { Context } from '../context/context.ts';
+import { LIMITS } from '../context/limits.ts';
+import type { LaterRules, Rule, Ruling } from '../context/ruling.ts';
+import * as bootstrap from './bootstrap/bootstrap.ts';
+import * as copyCluster from './bootstrap/copy-cluster.ts';
+import * as existingSlots from './bootstrap/existing-slots.ts';
+import * as identity from './bootstrap/identity.ts';
+import * as runningServer from './bootstrap/running-server.ts';
+import * as barred from './election/barred.ts';
+import * as count from './election/count.ts';
+import * as oldLeader from './election/old-leader.ts';
+import * as spareReplicas from './election/spare-replicas.ts';
+import * as standAside from './election/stand-aside.ts';
+import * as stayOut from './election/stay-out.ts';
+import * as vote from './election/vote.ts';
+import * as adopted from './leader/adopted.ts';
+import * as collationGate from './leader/collation-gate.ts';
+import * as leading from './leader/leading.ts';
+import * as promotion from './leader/promotion.ts';
+import * as rejected from './leader/rejected.ts';
+import * as fence from './lease/fence.ts';
+import * as leaseMove from './lease/lease-move.ts';
+import * as watchdog from './lease/watchdog.ts';
+import * as paused from './maintenance/paused.ts';
+import * as resume from './maintenance/resume.ts';
+import * as beforeStop from './operator/before-stop.ts';
+import * as overwrite from './operator/overwrite.ts';
+import * as restart from './operator/restart.ts';
+import * as restore from './operator/restore.ts';
+import * as shutdown from './operator/shutdown.ts';
+import * as switchover from './operator/switchover.ts';
+import * as blockedStandby from './replica/blocked-standby.ts';
+import * as copySlots from './replica/copy-slots.ts';
+import * as follow from './replica/follow.ts';
+import * as heal from './replica/heal.ts';
+import * as repair from './replica/repair.ts';
+import * as blockedElection from './server/blocked-election.ts';
+import * as crash from './server/crash.ts';
+import * as down from './server/down.ts';
+import * as health from './server/health.ts';
+import * as jobs from './server/jobs.ts';
+import * as lostFiles from './server/lost-files.ts';
+import * as noEtcd from './server/no-etcd.ts';
+import * as slowStart from './server/slow-start.ts';
+import * as volumes from './server/volumes.ts';
+import * as clusterSwitch from './standby-cluster/cluster-switch.ts';
+import * as standbyLeader from './standby-cluster/standby-leader.ts';
+import * as doubt from './wal/doubt.ts';
+import * as lostWal from './wal/lost-wal.ts';
+import * as uncheckedWal from './wal/unchecked-wal.ts';
 
-/**
- * The priority of every rule: the first one that matches decides. docs/internals/decisions.md has the same list with titles.
- */
+export const FALLBACK = rule('Z90', 'wait for the next event', awaitEvent);
+
 // oxfmt-ignore
-export const RULE_ORDER: readonly RuleId[] = [
+export const RULES: readonly Rule[] = [
   // Leaving maintenance mode: restore fencing before anything else happens.
-  'Y05', 'Y85', 'Y86', 'Y87', 'Y88', 'Y89', 'W10',
+  rule('Y05', 'clear the maintenance marker when nothing can write', resume.clearIdleMarker),
+  rule('Y85', 'arm the guard when maintenance mode ends', resume.armGuardAgain),
+  rule('Y86', 'clear the maintenance marker once the guard is armed', resume.clearGuardedMarker),
+  rule('Y87', 'resume the lease when maintenance mode ends', resume.resumeLease),
+  rule('Y88', 'acquire the leader lock again when maintenance mode ends', resume.acquireLockAgain),
+  rule('Y89', 'wait for etcd when maintenance mode ends', resume.waitForEtcd),
+  // A watchdog that gets no keepalives in maintenance mode would reset the host.
+  rule('W10', 'disarm the watchdog when it is not needed', watchdog.disarm),
+
   // A primary in maintenance mode, one that no agent has managed yet, or one just initialized is not fenced.
-  'Y10', 'Y15', 'Y20', 'Y25', 'Y28', 'Y30', 'Y35', 'Y40', 'Y45', 'Y50', 'F04', 'F05', 'F06', 'F07',
+  rule('Y10', 'write the maintenance marker and disarm the guard', paused.disarmGuard),
+  rule('Y15', 'shut down the agent and leave PostgreSQL running', paused.exitAgent),
+  rule('Y20', "report another cluster's data and release the leader lock", paused.reportForeignData),
+  rule('Y25', 'let a promotion or a start finish', paused.awaitJob),
+  rule('Y28', 'report the outcome of a restart without the leader lock', paused.reportRestart),
+  rule('Y30', 'disarm the guard of the previous agent', paused.disarmPreviousGuard),
+  rule('Y35', 'write the maintenance marker for an unguarded primary', paused.writeMarker),
+  rule('Y40', 'resume the lease of the previous agent', paused.resumeLease),
+  rule('Y45', 'acquire the free leader lock for a running primary', paused.acquireLock),
+  rule('Y50', 'continue as primary without the leader lock', paused.stayPrimary),
+  rule('F04', 'refuse to take over a running server that does not fit this cluster', runningServer.refuseServer),
+  rule('F05', 'wait before taking over a running server', runningServer.waitBeforeTakeover),
+  rule('F06', 'take over a running primary and acquire the first leader lock', runningServer.takeOverPrimary),
+  rule('F07', 'acquire the first leader lock for the server that ran post_bootstrap', bootstrap.keepBootstrapServer),
+
   // Fencing: a server that may accept writes without the lease is handled whatever else is going on.
-  'F10', 'F20', 'F25', 'F28', 'F30', 'F35', 'F40', 'F50', 'H10', 'H15',
+  rule('F10', 'resume the lease that the local guard is armed for', fence.resumeLease),
+  rule('F20', 'wait for etcd under the guard of the previous agent', fence.waitForEtcd),
+  rule('F25', 're-create the leader key after etcd has dropped it', fence.recreateLock),
+  rule('F28', 'give up the lease when cut off from etcd and the synchronous standbys', fence.abandonLease),
+  rule('F30', 'kill a server that may accept writes without the lease', fence.killWithoutLease),
+  rule('F35', 'end a lease whose leader lock is lost', fence.endLeaseWithoutLock),
+  rule('F40', 'discard a lost lease once nothing can write', fence.forgetLostLease),
+  rule('F50', 'disarm a guard that is no longer needed', fence.disarmUnneededGuard),
+  rule('H10', 'kill processes that outlived the postmaster', health.killLeftovers),
+  rule('H15', 'kill a server whose files were deleted or replaced, and wait briefly for renamed ones', lostFiles.killServer),
+
   // The agent is shutting down or being replaced.
-  'X10', 'X15', 'X20', 'X30', 'X40',
+  rule('X10', 'shutdown: cancel the running job', shutdown.cancelJob),
+  rule('X15', 'shutdown: leave /sync', shutdown.leaveSync),
+  rule('X20', 'shutdown: stop PostgreSQL', shutdown.stopServer),
+  rule('X30', 'shutdown: release the leader lock and exit', shutdown.releaseAndExit),
+  rule('X40', 'extend the lease and exit for an agent upgrade', leaseMove.prepareUpgrade),
+
   // The primary is unfit to lead.
-  'H20', 'H30', 'H40',
+  rule('H20', 'kill an unfit primary when a healthier member can take over', health.killUnfit),
+  rule('H20', 'repeat the kill of a primary whose WAL reaches no standby', health.repeatKill),
+  rule('H20', 'kill a primary whose pg_hba.conf refuses all standbys', health.killAfterLockout),
+  rule('H20', 'kill a primary whose network link loses WAL', health.killBehindBrokenLink),
+  rule('H30', 'release the leader lock of a stopped, unfit primary', health.releaseLock),
+  rule('H40', 'switch over from a primary whose disk is full or whose new sessions fail', health.handOver),
+
   // Operator requests that must be answered while a job runs.
-  'N10', 'N20', 'S05', 'T10', 'T20', 'T30', 'T40',
+  rule('N10', 'refuse a reinitialize request', heal.refuseReinitialize),
+  rule('N20', 'accept a reinitialize request', heal.reinitialize),
+  rule('S05', 'cancel a switchover whose request was withdrawn', switchover.cancelWithdrawn),
+  rule('T10', 'report the result of a restart', restart.reportOutcome),
+  rule('T20', 'schedule a restart', restart.schedule),
+  rule('T30', 'cancel a scheduled restart', restart.unschedule),
+  rule('T40', 'refuse a restart that is not possible', restart.refuseRestart),
+
   // A restore needs this replica's disk.
-  'Q02',
+  rule('Q02', 'cancel the repair of data that a restore will overwrite', overwrite.cancelRepair),
+
   // The running job is cancelled or awaited. The rules below run only when there is none, or a background one.
-  'D11', 'D15', 'D17', 'K05', 'J10', 'J20',
+  rule('D11', 'end a WAL check or recovery when a synchronous standby is faster', crash.interruptRestart),
+  rule('D15', 'kill a start that takes too long when another member can take over', slowStart.endRecovery),
+  rule('D17', 'check whether another member can take over', slowStart.askOthers),
+  rule('K05', 'let a voter that cannot finish starting fetch WAL from another standby', doubt.fetchToStart),
+  rule('J10', 'cancel a job that is no longer valid', jobs.cancelJob),
+  rule('J20', 'wait for the running job', jobs.awaitJob),
+
   // A restore is replacing the cluster's data.
-  'Q10', 'Q20', 'Q25', 'Q30', 'Q35', 'Q40', 'Q50',
+  rule('Q10', 'stop PostgreSQL for a restore', restore.stopServer),
+  rule('Q20', 'release the leader lock for a restore', restore.releaseLock),
+  rule('Q25', 'wait for a failsafe grant to expire before a restore', restore.outlastGrant),
+  rule('Q30', 'do not start PostgreSQL or hold an election during a restore', restore.stayDown),
+  rule('Q35', 'leave the data directory alone while a major upgrade holds it', restore.obeyHold),
+  rule('Q40', 'acquire the leader lock with the restored data', restore.acquireLock),
+  rule('Q50', "move aside data that another cluster's backup has replaced", restore.replaceData),
+
   // A missing volume must not be mistaken for damage.
-  'H45', 'H47',
+  rule('H45', 'stop a standby that has lost a volume', volumes.stopStandby),
+  rule('H47', 'leave the data alone while a tablespace or the WAL directory is missing', tryingRulesAfter('H47', volumes.awaitVolumes)),
+
   // Damaged WAL. These come before every rule that starts PostgreSQL.
   // First act on damage that is known: keep a standby's extra WAL, and replace a primary that lost some.
-  'K10', 'K20', 'K30', 'K40',
+  rule('K10', 'keep the data of a standby that is ahead of its primary', lostWal.keepAhead),
+  rule('K20', 'release the leader lock of a primary that lost WAL', lostWal.releaseLock),
+  rule('K30', 'reinitialize a member that lost WAL or files', lostWal.replaceData),
+  rule('K40', 'do not start a member that lost WAL or files', tryingRulesAfter('K60', lostWal.stayDown)),
+
   // Then look for it: read a crashed primary's WAL, and compare its end with the standbys' positions.
-  'K50', 'K55', 'K60',
+  rule('K50', "check a crashed primary's WAL before recovery", tryingRulesAfter('K60', lostWal.checkWal)),
+  rule('K55', 'hand over to a synchronous standby if the WAL cannot be checked', uncheckedWal.handOverUnchecked),
+  rule('K60', 'compare the WAL with the standbys before restarting as primary', tryingRulesAfter('K60', lostWal.askStandbys)),
+
   // Conditions that block all other work: a refused login, maintenance mode, no etcd, another cluster's data.
-  'G05', 'Y55', 'Y60', 'Y65', 'Y70', 'Y75', 'Y80', 'U10', 'U15', 'U20', 'U25', 'U30', 'Y95', 'G10', 'G20', 'G30',
-  'G40', 'M10',
+  rule('G05', "exit when PostgreSQL refuses the agent's login", identity.exitOnRefusedLogin),
+  rule('Y55', 'do nothing while etcd is unreachable', paused.waitForEtcd),
+  rule('Y60', 'record maintenance mode in the state directory', paused.notePause),
+  rule('Y65', 'release the leader lock of a stopped primary', paused.releaseStopped),
+  rule('Y70', 'release the leader lock of a primary that was demoted by hand', paused.releaseDemoted),
+  rule('Y75', 'do not start or bootstrap PostgreSQL', paused.leaveDown),
+  rule('Y80', 'hold no election without a requested candidate', paused.holdNoElection),
+  rule('U10', 'continue as primary while etcd is unreachable', noEtcd.stayPrimary),
+  rule('U15', 'restart a primary under its lease while etcd is unreachable', noEtcd.restartPrimary),
+  rule('U20', 'start read-only while etcd is unreachable', noEtcd.startReadOnly),
+  rule('U25', "advance slots to the leader's positions while etcd is unreachable", noEtcd.advanceSlots),
+  rule('U30', 'wait for etcd', noEtcd.waitForEtcd),
+  rule('Y95', 'remove the record of maintenance mode', resume.forgetPause),
+  rule('G10', 'refuse data that belongs to another cluster', identity.refuseForeignData),
+  rule('G20', 'write the system identifier to etcd', identity.writeSystemId),
+  rule('G30', 'write the configuration to etcd', identity.writeConfig),
+  rule('G40', 'keep the replication slots of a server that was taken over', existingSlots.keepExistingSlots),
+  rule('M10', 'move aside unrecognized data when an operator requests a reinit', heal.setAsideForeign),
+
   // Before a clone, which may take hours: a member that may have voted cannot give a failsafe grant.
-  'R10',
+  rule('R10', 'withdraw the vote once there is a leader', follow.withdrawVote),
+
   // A restore is overwriting this replica, which may also take hours.
-  'Q04', 'Q06', 'Q08',
-  // Bootstrap and clone.
-  'B05', 'B10', 'B20', 'B30', 'B40', 'C72', 'C75', 'C77', 'C80', 'C85', 'B50', 'B55', 'B60', 'B65', 'B70', 'B75', 'B80',
-  // Conversion to and from a standby cluster.
-  'C05', 'C10', 'C15', 'C20', 'C25',
+  rule('Q04', 'leave /sync before a restore overwrites the data', overwrite.leaveSync),
+  rule('Q06', 'stop PostgreSQL before a restore overwrites the data', overwrite.stopServer),
+  rule('Q08', 'do not start or clone PostgreSQL while a restore overwrites the data', overwrite.stayDown),
+
+  // Bootstrap and clone. A standby cluster is cloned before B50 could initialize an ordinary one.
+  rule('B05', 'release the leader lock when the local data is gone', bootstrap.releaseLock),
+  rule('B10', 'refuse to bootstrap when the cluster or local data exists', bootstrap.refuseRequest),
+  rule('B20', 'report that the new cluster is running', bootstrap.reportRunning),
+  rule('B30', 'move aside the data of an unfinished bootstrap, clone or rewind', bootstrap.setAsideUnfinished),
+  rule('B40', 'abandon a failed bootstrap', bootstrap.abandonBootstrap),
+  rule('C72', 'create a standby cluster again when no member has data', copyCluster.startOver),
+  rule('C75', 'release /initialize after a failed clone of the remote cluster', copyCluster.releaseClaim),
+  rule('C77', 'let other members try to clone the remote cluster first', copyCluster.awaitTurn),
+  rule('C80', 'clone the remote cluster', copyCluster.cloneRemote),
+  rule('C85', 'acquire the first leader lock of a standby cluster', copyCluster.acquireFirstLock),
+  rule('B50', 'initialize the cluster', bootstrap.initializeCluster),
+  rule('B55', 'acquire the first leader lock', bootstrap.acquireFirstLock),
+  rule('B60', 'try to acquire the /initialize key', bootstrap.raceToInitialize),
+  rule('B65', 'leave /sync before filling an empty data directory', bootstrap.leaveSync),
+  rule('B70', 'clone from the leader', bootstrap.clone),
+  rule('B75', 'restore from a backup when the cluster has no leader', bootstrap.restoreBackup),
+  rule('B80', 'wait for a cluster to join', bootstrap.waitForCluster),
+
+  // Conversion to and from a standby cluster. These precede every rule that would restart the stopped server as primary.
+  rule('C05', 'run a checkpoint before a switchover to another cluster', clusterSwitch.checkpointFirst),
+  rule('C10', 'demote the primary of a standby cluster', standbyLeader.demote),
+  rule('C15', 'disarm the guard of a standby leader', standbyLeader.standDown),
+  rule('C20', 'delay promotion until maintenance mode ends', standbyLeader.awaitResume),
+  rule('C25', "end the standby leader's term to elect a primary", standbyLeader.endTerm),
+
   // Switchover.
-  'S07', 'S08', 'S10', 'S15', 'S18', 'S20', 'S30', 'S35', 'S37', 'S38', 'S40',
-  // Preconditions for leading, then restarts.
-  'W20', 'W30', 'P05', 'T50', 'T60', 'T65', 'T67', 'T70',
+  rule('S07', 'restore a request that was changed after PostgreSQL stopped', switchover.restoreRequest),
+  rule('S08', 'list the members that have all WAL in /sync', switchover.listSuccessors),
+  rule('S10', 'release the leader lock once the candidate has all WAL', switchover.handOver),
+  rule('S15', 'wait for the candidate to receive all WAL', switchover.askCandidate),
+  rule('S18', 'settle an unanswered write to /sync before aborting', switchover.settleSync),
+  rule('S20', 'abort the switchover and restart as primary', switchover.abortSwitchover),
+  rule('S30', 'refuse an impossible switchover', switchover.refuseRequest),
+  rule('S35', 'check the candidates before stopping PostgreSQL', switchover.checkCandidates),
+  rule('S37', 'record the switchover candidate before stopping PostgreSQL', beforeStop.nameCandidate),
+  rule('S38', 'run a checkpoint before stopping PostgreSQL', beforeStop.checkpointFirst),
+  rule('S40', 'start a switchover: stop PostgreSQL', switchover.stopPrimary),
+
+  // What must be in place before any rule makes this member a primary, then restarts.
+  rule('W20', 'arm the watchdog', watchdog.arm),
+  rule('W30', 'give up leadership if a required watchdog cannot be used', watchdog.giveUpLeadership),
+  rule('P05', 'invalidate pending writes of /sync by the previous agent', adopted.settleSync),
+  rule('T50', 'restart PostgreSQL on request', restart.restartNow),
+  rule('T60', 'restart PostgreSQL as scheduled', restart.restartWhenDue),
+  rule('T65', 'restart a server that has lost its shared memory', restart.restartFailing),
+  rule('T65', 'restart a standby without shared memory for the election', blockedElection.stopIfMemoryLost),
+  rule('T65', 'restart a standby with a full lock table for the election', blockedElection.stopIfLockTableFull),
+  rule('T67', 'stop or start background writers around a rebuild of the indexes', restart.restartForGate),
+  rule('T70', 'release the leader lock after a failed restart', restart.releaseAfterFailure),
+
   // This member holds the leader lock and is not the primary yet.
-  'L10', 'L15', 'L20', 'L30', 'L32', 'L35', 'L37', 'L40', 'L45', 'L50',
+  rule('L10', 'release a stale leader lock', promotion.releaseStaleLock),
+  rule('L15', 'retry a release whose outcome is unknown', promotion.releaseAgain),
+  rule('L20', 'stop the WAL receiver before promotion', promotion.stopReceiver),
+  rule('L30', 'release the leader lock if promotion fails or the timeline is in use', promotion.giveUpPromotion),
+  rule('L32', 'release the leader lock if pre_promote fails', promotion.giveUpVetoed),
+  rule('L35', 'run pre_promote', promotion.runPrePromote),
+  rule('L37', 'check the collations, and stop background writers, before promotion', collationGate.prepareGate),
+  rule('L40', 'promote', promotion.promote),
+  rule('L45', 'stop waiting for a lost standby while the primary cannot be queried', rejected.replaceVoters),
+  rule('L50', 'wait for PostgreSQL to accept connections', promotion.waitToServe),
+
   // PostgreSQL is down, or must be stopped for a repair.
-  'H50', 'M20', 'M30', 'D10', 'D12', 'D13', 'D20', 'D30', 'D32', 'D40', 'D50', 'D52', 'D53', 'D54', 'D55', 'D57',
-  'D60', 'D70',
+  rule('H50', 'do not start PostgreSQL on storage that is missing or accepts no writes', health.awaitStorage),
+  rule('M20', 'stop PostgreSQL to reinitialize it', heal.stopForRepair),
+  rule('M30', 'stop a standby that cannot finish starting', heal.stopStarting),
+  rule('D10', 'start a newly initialized cluster', down.startNewCluster),
+  rule('D12', 'hand over to a synchronous standby after a crash', crash.handOver),
+  rule('D13', 'check the synchronous standbys after a crash', crash.askStandbys),
+  rule('D20', 'restart a crashed primary under its lease', down.restartCrashed),
+  rule('D30', 'stay down until the switchover candidate has taken over', down.awaitSuccessor),
+  rule('D30', "stay down during the new primary's first commits", down.awaitFirstCommits),
+  rule('D32', 'stay down after a crash while the successor takes over', crash.awaitPromotion),
+  rule('D40', 'wait before retrying after a failure', down.awaitRetry),
+  rule('D50', 'run crash recovery to find the end of the WAL', down.recoverCrash),
+  rule('D52', 'reinitialize when recovery is impossible', repair.giveUpBroken),
+  rule('D53', "wait for the leader's timeline history", repair.waitForLeader),
+  rule('D54', 'leave /sync before discarding data', repair.leaveSync),
+  rule('D55', 'record the data that a repair will discard', repair.recordDivergence),
+  rule('D57', 'keep diverged data that is held until an operator discards it', repair.holdDiverged),
+  rule('D60', 'rewind or reinitialize diverged data', repair.rewindOrClone),
+  rule('D70', 'restart a standby that cannot finish starting without the new leader', down.restartStuckStandby),
+  rule('D70', 'start as a standby', down.startStandby),
+
   // This member is the primary.
-  'P07', 'P10', 'S36', 'P90',
+  rule('P07', 'move the leader lock to the lease that the configuration calls for', leaseMove.resizeLease),
+  rule('P10', 'maintain synchronous standbys, checkpoint, slots, history, WAL position and settings', leading.upkeep),
+  rule('S36', 'wait for the switchover candidate to replay its WAL', beforeStop.awaitReplay),
+  rule('P90', 'continue as the leader', leading.stayLeader),
 
   // THE ELECTION: the cluster has no leader, or its leader is suspected. docs/internals/elections.md draws the phases,
   // and test/sim/traces has examples. A rule stops matching once its work is done, so a standby moves down this list.
   //
   // 1. Stay out while the old leader may continue, or its successor needs no help.
-  'V02', // This member has given the leader a failsafe grant.
-  'V05', // WAL still arrives, and primary_race_backoff has not passed.
-  'V08', // The lock was released, and the successor does not need this member's vote.
+  rule('V02', 'stay out of the election during a failsafe grant', stayOut.keepGrant),
+  rule('V05', 'delay the election while WAL still arrives', stayOut.awaitBackoff),
+  rule('V08', 'leave a released lock to the successor without voting', stayOut.leaveToSuccessor),
+
   // 2. Find the final WAL position. A vote that is too low could elect a member without the acknowledged commits.
-  'V07', // After V10, fetch a silent leader's last WAL from a replica outside /sync, to save it a rewind. V10 then repeats.
-  'V09', // After a restart, fetch missing WAL from another standby. This precedes V10, which would end the fetch.
-  'V10', // Stop the WAL receiver, so that this member confirms no more commits of the old primary.
-  'V20', // After a restart, replay the local WAL to find its end.
-  'V22', // Received WAL is unreadable: restart PostgreSQL, so that V09 can fetch it again.
-  'V25', // Do not vote if the last leader's data was replaced with an older copy.
-  'V26', // Do not vote while the WAL is in doubt.
+  // V07 acts after V10 has stopped the WAL receiver, to save a replica outside /sync a rewind. V10 then repeats.
+  rule('V07', 'let the other replicas disconnect, and catch up with one that is ahead', spareReplicas.catchUpWithSpare),
+  // V09 precedes V10, which would end the fetch.
+  rule('V09', 'fetch WAL from another standby before voting', doubt.fetchWal),
+  rule('V10', 'stop the WAL receiver when the cluster has no leader', vote.stopReceiver),
+  rule('V20', 'replay local WAL before voting', vote.replayLocalWal),
+  rule('V22', 'restart a voter with damaged WAL if another standby has that WAL', doubt.restartToFetch),
+  rule('V25', 'do not vote with data that was restored to an earlier state', vote.withholdRolledBack),
+  rule('V26', 'do not vote while the WAL is in doubt', doubt.withholdVote),
+
   // 3. Vote. This precedes the checks below, because the WAL of a member that may not lead still counts.
-  'V28', // The lock was released, and the rules below would let this member win: acquire it without writing a vote.
-  'V30', // Publish the position in etcd.
+  rule('V28', 'acquire a released lock directly if no further vote is needed', tryingRulesAfter('V28', vote.acquireDirectly)),
+  rule('V30', 'vote: publish the final WAL position', vote.publishVote),
+
   // 4. Stop here if this member is barred from leading.
-  'V35', // It has the nofailover tag.
-  'V37', // Its data predates a restore.
-  'V38', // It lacks the last WAL of the cluster that handed over the primary role.
-  'V40', // etcd has no system identifier to compare its data with.
-  'V45', // /sync is invalid, so only the last leader certainly has every commit.
-  'V47', // It is not listed in /failsafe, so the leader may be running without its grant.
-  'V46', // The cluster is in maintenance mode, and no operator has named this member.
+  rule('V35', 'stay a replica because of the nofailover tag', barred.obeyNofailover),
+  rule('V37', 'stay a replica: the data predates a restore', restore.stayReplica),
+  rule('V38', 'stay a replica without the last WAL of the former primary cluster', clusterSwitch.stayReplica),
+  rule('V40', 'hold no election without a system identifier', barred.requireSystemId),
+  rule('V45', 'wait for the last leader while /sync is invalid', barred.requireValidSync),
+  rule('V47', 'leave the leader lock to the members in /failsafe', barred.requireListing),
+  rule('V46', 'wait for the requested candidate in maintenance mode', barred.awaitNamed),
+
   // 5. Wait for the old leader, where votes alone do not protect its commits.
-  'V48', // It ran without a guard, and may still acknowledge commits.
-  'V49', // etcd has just held an election, and it has not had time to renew its lease.
-  'V50', // Its key vanished, and its lease may not have expired yet.
-  'V55', // After a total outage, it may return with WAL that no other member has.
+  rule('V48', 'do not take over while an unguarded last leader may acknowledge commits', oldLeader.awaitUnguarded),
+  rule('V49', "give a suspected leader time to renew its lease after etcd's election", oldLeader.awaitRenewal),
+  rule('V50', 'wait until the lease of a vanished leader has expired', oldLeader.awaitLeaseExpiry),
+  rule('V55', 'wait for the last leader after a total outage', oldLeader.awaitLastLeader),
+
   // 6. Leave the lock to others if this member is unfit, or may lack commits.
-  'V60', // It cannot be promoted now, or another member was requested or is healthier.
-  'V62', // WAL that it should have is missing.
-  'V65', // It is not in /sync. If a manual failover names it, this rule acquires the lock after a wait.
-  'V70', // Replication is asynchronous, and it lags by more than maximum_lag_on_failover.
-  'V72', // It is on an old timeline, and check_timeline is on.
+  rule('V60', 'stay a replica: the WAL that it received cannot be read', standAside.yieldIfWalUnreadable),
+  rule('V60', 'stay a replica: it would have to rebuild the indexes first', standAside.yieldIfCollationDiffers),
+  rule('V60', 'stay a replica: it cannot lead now, or another member is healthier', standAside.yieldIfUnable),
+  rule('V60', 'leave the leader lock to the requested candidate', standAside.yieldToCandidate),
+  rule('V60', 'leave the leader lock to another member after a switchover', standAside.yieldAfterSwitchover),
+  rule('V62', 'stay a replica: WAL is known to be missing', doubt.stayReplica),
+  // If a manual failover names this member, V65 acquires the lock after a wait.
+  rule('V65', 'leave the leader lock to the synchronous members', standAside.yieldToSyncSet),
+  rule('V70', 'stay a replica: lag exceeds maximum_lag_on_failover', standAside.yieldIfLagging),
+  rule('V72', 'stay a replica: the timeline is outdated', standAside.yieldIfOnOldTimeline),
+
   // 7. Count the votes. These are the four results of elect() in core/election/election.ts.
-  'V76', // Wait: more votes are expected.
-  'V78', // Wait: a better candidate has its turn.
-  'V80', // Acquire the lock. L20 to L40 above then promote this member, and R10 withdraws the others' votes.
-  'V85', // Stay a replica: there are too few votes, or another primary is running.
+  rule('V76', 'wait for the votes of other members', count.awaitVotes),
+  rule('V78', 'wait for a better candidate', count.awaitBetter),
+  // L20 to L40 above then promote this member, and R10 withdraws the votes of the others.
+  rule('V80', 'acquire the leader lock', count.winElection),
+  rule('V85', 'stay a replica: too few votes, or another primary is running', count.loseElection),
 
   // This member is a standby leader or a replica: choose the upstream and apply settings.
-  'C30', 'C40', 'C45', 'C50', 'R12', 'R15', 'R18', 'R20', 'R22', 'R30', 'R40', 'R57', 'R60',
+  rule('C30', 'switch over within a standby cluster', standbyLeader.handOver),
+  rule('C40', 'follow the remote cluster', standbyLeader.followRemote),
+  rule('C45', 'resume paused WAL replay on the standby leader', standbyLeader.resumeReplay),
+  rule('C50', 'apply a changed configuration to the standby leader', standbyLeader.applyConfig),
+  rule('R12', 'disconnect from a leader that a synchronous standby suspects', spareReplicas.leaveSuspectedLeader),
+  rule('R15', 'follow the winner early if its commits will wait for this member', follow.followWinner),
+  rule('R18', 'wait briefly for the winner to be promoted', follow.awaitPromotion),
+  rule('R20', 'disconnect from a former leader', follow.leaveFormerLeader),
+  rule('R22', 'disconnect from a leader that is about to hand over', follow.cutOffForHandOver),
+  rule('R30', 'stop a diverged replica', follow.stopDiverged),
+  rule('R40', 'follow the leader', follow.followLeader),
+  rule('R57', 'resume paused WAL replay', follow.resumeReplay),
+  rule('R60', 'apply a changed configuration', follow.applyConfig),
+
   // Diagnose why replication is down before restarting the WAL receiver.
-  'M35', 'M37', 'M38', 'M40', 'M50', 'C60', 'C70', 'C90', 'R80', 'R82',
+  rule('M35', 'stream from the leader when a cascading upstream lacks the WAL', heal.makeDetour),
+  rule('M37', 'restart a standby whose received WAL is damaged', heal.refetchWal),
+  rule('M38', 'restart a standby that cannot load its WAL receiver', heal.restartForLibrary),
+  rule('M40', 'reinitialize a replica whose missing WAL is not available anywhere', heal.leaveForClone),
+  rule('M50', 'report why replication is down', heal.reportProblem),
+  rule('C60', 'make a disconnected standby leader retry immediately', standbyLeader.retryConnection),
+  rule('C70', 'maintain /sync, WAL position, /failsafe and slots in a standby cluster', standbyLeader.upkeep),
+  rule('C90', 'continue as the standby leader', standbyLeader.stayLeader),
+  rule('R80', 'end the sessions that block replay if the leader needs this standby', blockedStandby.unblockNeededStandby),
+  rule('R80', 'make a disconnected standby retry immediately', follow.retryConnection),
+  rule('R82', 'restart a WAL receiver that hangs while connecting', follow.endHungReceiver),
+
   // Routine work of a replica.
-  'R50', 'R55', 'R90', 'Z90',
+  rule('R50', 'create, advance and drop slots', follow.keepSlots),
+  rule('R55', 'copy logical slots from the leader', copySlots.copySlots),
+  rule('R90', 'continue as a replica', follow.stayReplica),
+  FALLBACK,
 ];
+
+export function firstMatch(ctx: Context): { readonly rule: Rule; readonly ruling: Ruling } {
+  for (const each of RULES) {
+    const ruling = each.match(ctx);
+    if (ruling !== undefined) return { rule: each, ruling };
+  }
+  return { rule: FALLBACK, ruling: awaitEvent(ctx) };
+}
+
+function rule(id: RuleId, title: string, match: Rule['match']): Rule {
+  return { id, title, match };
+}
+
+/** For a rule that first asks what the rules after `id` would do. */
+function tryingRulesAfter(id: RuleId, match: (ctx: Context, later: LaterRules) => Ruling | undefined): Rule['match'] {
+  const later: LaterRules = () => RULES.slice(RULES.findLastIndex((each) => each.id === id) + 1);
+  return (ctx) => match(ctx, later);
+}
+
+/** Rule Z90. In practice no other rule applies only while PostgreSQL runs and cannot be queried. */
+function awaitEvent(ctx: Context): Ruling {
+  const { sql, starting } = ctx.obs.postgres;
+  const level = sql.kind === 'seen' || starting ? 'DEBUG' : undefined;
+  return { why: waitingFor(ctx), level, wakeInMs: LIMITS.primaryQuietMs };
+}
+
+function waitingFor({ obs: { postgres } }: Context): string {
+  if (postgres.sql.kind === 'seen') return 'PostgreSQL is running; waiting for a change in the cluster';
+  if (postgres.starting) return 'waiting for PostgreSQL to accept connections';
+  return postgres.loginRefused ?? `cannot query PostgreSQL: ${postgres.sql.why}`;
+}

@@ -12,7 +12,7 @@ import { disposalOf, keepForOperator, setAsideStep } from '../../actions/unrewin
 import { missingConfigWrite } from '../../actions/write-config.ts';
 import { type Context, isLeaderSource, isTagged } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asDebug, asError, asWarning, type Rule, type Ruling, startJob, withHint } from '../../context/ruling.ts';
+import { asDebug, asError, asWarning, type Ruling, startJob, withHint } from '../../context/ruling.ts';
 import { leadsStandby } from '../../context/standby-cluster.ts';
 import { watchdogLacks } from '../../questions/lease/watchdog.ts';
 import { isFailoverPossible } from '../../questions/members/could-lead.ts';
@@ -24,8 +24,8 @@ function requestId(ctx: Context): number | undefined {
   return ctx.obs.requests.find((request) => request.kind === 'bootstrap')?.id ?? ctx.mem.bootstrapRequest;
 }
 
-/** Refuses `kornakctl bootstrap` when the cluster or local data already exists. */
-function refuseRequest(ctx: Context): Ruling | undefined {
+/** Rule B10. Refuses `kornakctl bootstrap` when the cluster or local data already exists. */
+export function refuseRequest(ctx: Context): Ruling | undefined {
   const request = ctx.obs.requests.find((item) => item.kind === 'bootstrap');
   if (request === undefined || ctx.view === undefined) return undefined;
   const isInProgress = isMine(ctx) || ctx.obs.postgres.data.kind === 'cluster';
@@ -63,7 +63,8 @@ function refusalByData(ctx: Context): Problem | undefined {
   return undefined;
 }
 
-function answerServing(ctx: Context): Ruling | undefined {
+/** Rule B20. */
+export function reportRunning(ctx: Context): Ruling | undefined {
   const id = ctx.mem.bootstrapRequest;
   const serves = ctx.primary !== undefined || (leadsStandby(ctx) && ctx.standby !== undefined);
   if (id === undefined || !serves || ctx.held === undefined) return undefined;
@@ -90,8 +91,8 @@ function endLeftServer(ctx: Context, work: string): Ruling {
   };
 }
 
-/** Data from an interrupted bootstrap, clone or rewind is never started. By default it is moved aside, not deleted. */
-function setAside(ctx: Context): Ruling | undefined {
+/** Rule B30. Data from an interrupted bootstrap, clone or rewind is never started. By default it is moved aside, not deleted. */
+export function setAsideUnfinished(ctx: Context): Ruling | undefined {
   const { data, postmaster } = ctx.obs.postgres;
   if (data.kind !== 'unfinished' || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
   if (postmaster !== undefined) return endLeftServer(ctx, data.work);
@@ -104,7 +105,8 @@ function setAside(ctx: Context): Ruling | undefined {
   };
 }
 
-function giveUp(ctx: Context): Ruling | undefined {
+/** Rule B40. */
+export function abandonBootstrap(ctx: Context): Ruling | undefined {
   if (!isMine(ctx) || ctx.view === undefined || ctx.obs.postgres.data.kind !== 'empty' || !ctx.mem.bootstrapFailed)
     return undefined;
   const cancel = { kind: 'cancelInitialize', revision: ctx.view.initialize.revision } as const;
@@ -119,7 +121,8 @@ function giveUp(ctx: Context): Ruling | undefined {
   };
 }
 
-function begin(ctx: Context): Ruling | undefined {
+/** Rule B50. */
+export function initializeCluster(ctx: Context): Ruling | undefined {
   if (!isMine(ctx) || ctx.obs.postgres.data.kind !== 'empty' || ctx.config.standbyCluster !== undefined)
     return undefined;
   return {
@@ -130,8 +133,8 @@ function begin(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Only this member has the new cluster's data, so it acquires the leader lock before it starts PostgreSQL. */
-function takeFirstKey(ctx: Context): Ruling | undefined {
+/** Rule B55. Only this member has the new cluster's data, so it acquires the leader lock before it starts PostgreSQL. */
+export function acquireFirstLock(ctx: Context): Ruling | undefined {
   const { data, postmaster } = ctx.obs.postgres;
   if (
     !isMine(ctx) ||
@@ -146,10 +149,10 @@ function takeFirstKey(ctx: Context): Ruling | undefined {
 }
 
 /**
- * Clients may have connected during post_bootstrap, so that server becomes the primary without a restart. No other member
+ * Rule F07. Clients may have connected during post_bootstrap, so that server becomes the primary without a restart. No other member
  * can lead while this one holds /initialize, and the transaction for the lock compares that key.
  */
-function keepBootstrapServer(ctx: Context): Ruling | undefined {
+export function keepBootstrapServer(ctx: Context): Ruling | undefined {
   const { view, primary, obs } = ctx;
   const server = ctx.mem.bootstrapServer;
   if (server === undefined || server.pid !== obs.postgres.postmaster?.pid || obs.lease.kind !== 'none')
@@ -183,7 +186,8 @@ function refuseFor(lack: string, asked: number | undefined): Ruling {
   return { ...asError(problem), steps, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-function race(ctx: Context): Ruling | undefined {
+/** Rule B60. */
+export function raceToInitialize(ctx: Context): Ruling | undefined {
   const { view } = ctx;
   if (view === undefined || ctx.leader !== undefined || view.initialize.revision !== 0) return undefined;
   if (ctx.obs.postgres.data.kind !== 'empty') return undefined;
@@ -205,15 +209,16 @@ function isToClone({ obs, view, leader, me }: Context): boolean {
 }
 
 /**
- * An election assumes that a member in /sync still has the commits on its lost disk. A copy of another standby, or a
+ * Rule B65. An election assumes that a member in /sync still has the commits on its lost disk. A copy of another standby, or a
  * backup, may lack them.
  */
-function leaveSync(ctx: Context): Ruling | undefined {
+export function leaveSync(ctx: Context): Ruling | undefined {
   if (!isToClone(ctx) || !isVoter(ctx)) return undefined;
   return leaveSyncForRepair(ctx, 'the data directory is empty');
 }
 
-function clone(ctx: Context): Ruling | undefined {
+/** Rule B70. */
+export function clone(ctx: Context): Ruling | undefined {
   const { leader, view, mem } = ctx;
   if (!isToClone(ctx) || view === undefined || leader === undefined) return undefined;
   const from = cloneSource(ctx, leader.name);
@@ -275,10 +280,10 @@ function startClone(ctx: Context, from: FollowTarget): Ruling {
 }
 
 /**
- * The cluster has no leader, so a `no_leader` replica method fills the data directory. The member then starts as a standby,
+ * Rule B75. The cluster has no leader, so a `no_leader` replica method fills the data directory. The member then starts as a standby,
  * and the usual election rules decide whether it may be promoted.
  */
-function restore(ctx: Context): Ruling | undefined {
+export function restoreBackup(ctx: Context): Ruling | undefined {
   const { view, mem, obs } = ctx;
   if (view === undefined || ctx.leader !== undefined || obs.postgres.data.kind !== 'empty') return undefined;
   // If etcd has no system identifier, members that have data take precedence, however late they start.
@@ -321,7 +326,8 @@ function mayGoOn({ held, obs: { postgres } }: Context): boolean {
   return data.kind === 'cluster' || (data.kind === 'unreadable' && held !== undefined && postmaster !== undefined);
 }
 
-function waitForCluster(ctx: Context): Ruling | undefined {
+/** Rule B80. */
+export function waitForCluster(ctx: Context): Ruling | undefined {
   const { data } = ctx.obs.postgres;
   if (mayGoOn(ctx)) return undefined;
   if (data.kind === 'foreign') return asError(REPLICATION_ERRORS.dataDirectoryNotEmpty({ detail: data.what }));
@@ -345,8 +351,8 @@ function mayBecomeReadable(ctx: Context): boolean {
   return nowMs - (mem.dataUnreadableMs ?? nowMs) < config.healthTimeoutMs || !isFailoverPossible(ctx);
 }
 
-/** A leader without data would otherwise block a failover for as long as a start may take. */
-function releaseLock(ctx: Context): Ruling | undefined {
+/** Rule B05. A leader without data would otherwise block a failover for as long as a start may take. */
+export function releaseLock(ctx: Context): Ruling | undefined {
   const { data, postmaster } = ctx.obs.postgres;
   if (ctx.held === undefined || postmaster !== undefined || ctx.view === undefined) return undefined;
   // A standby leader clones the remote cluster, as any other member in its place would have to.
@@ -371,23 +377,3 @@ function releaseLock(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.paceMs,
   };
 }
-
-export const BOOTSTRAP_RULES: readonly Rule[] = [
-  {
-    id: 'F07',
-    title: 'acquire the first leader lock for the server that ran post_bootstrap',
-    match: keepBootstrapServer,
-  },
-  { id: 'B05', title: 'release the leader lock when the local data is gone', match: releaseLock },
-  { id: 'B10', title: 'refuse to bootstrap when the cluster or local data exists', match: refuseRequest },
-  { id: 'B20', title: 'report that the new cluster is running', match: answerServing },
-  { id: 'B30', title: 'move aside the data of an unfinished bootstrap, clone or rewind', match: setAside },
-  { id: 'B40', title: 'abandon a failed bootstrap', match: giveUp },
-  { id: 'B50', title: 'initialize the cluster', match: begin },
-  { id: 'B55', title: 'acquire the first leader lock', match: takeFirstKey },
-  { id: 'B60', title: 'try to acquire the /initialize key', match: race },
-  { id: 'B65', title: 'leave /sync before filling an empty data directory', match: leaveSync },
-  { id: 'B70', title: 'clone from the leader', match: clone },
-  { id: 'B75', title: 'restore from a backup when the cluster has no leader', match: restore },
-  { id: 'B80', title: 'wait for a cluster to join', match: waitForCluster },
-];

@@ -7,7 +7,7 @@ import { settingsWith } from '../../actions/settings.ts';
 import { takeOverOf } from '../../actions/take-over.ts';
 import { type Context, isTagged } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, asWarning, type Rule, type Ruling, startJob, withHint } from '../../context/ruling.ts';
+import { asError, asWarning, type Ruling, startJob, withHint } from '../../context/ruling.ts';
 import { remoteTarget } from '../../context/standby-cluster.ts';
 import { copyMethods } from '../../questions/replica/clone-source.ts';
 import { isSystemId } from '../../questions/server/system-id.ts';
@@ -39,8 +39,8 @@ function hasNoData({ view, leader, held, obs }: Context): boolean {
   return view.sync.value.leader === undefined && view.members.every(({ data }) => data.role === 'uninitialized');
 }
 
-/** No member has data, so none could ever lead. The source may have another system identifier by now, as after a major upgrade. */
-function startOver(ctx: Context): Ruling | undefined {
+/** Rule C72. No member has data, so none could ever lead. The source may have another system identifier by now, as after a major upgrade. */
+export function startOver(ctx: Context): Ruling | undefined {
   const { view } = ctx;
   if (view === undefined || ctx.config.standbyCluster === undefined || !isSystemId(view.initialize.value))
     return undefined;
@@ -57,8 +57,8 @@ function startOver(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Releases /initialize after a failed clone, because another member may be able to reach the remote cluster. */
-function releaseClaim(ctx: Context): Ruling | undefined {
+/** Rule C75. Releases /initialize after a failed clone, because another member may be able to reach the remote cluster. */
+export function releaseClaim(ctx: Context): Ruling | undefined {
   if (!isToCopy(ctx) || ctx.held !== undefined || ctx.view === undefined) return undefined;
   if (ctx.mem.cloneTries === 0 || ctx.nowMs >= ctx.mem.holdOffMs) return undefined;
   const problem = REPLICATION_ERRORS.remoteCloneFailed();
@@ -76,7 +76,8 @@ function releaseClaim(ctx: Context): Ruling | undefined {
   };
 }
 
-function awaitTurn(ctx: Context): Ruling | undefined {
+/** Rule C77. */
+export function awaitTurn(ctx: Context): Ruling | undefined {
   const isNew = ctx.view?.initialize.revision === 0 && ctx.leader === undefined;
   if (!isNew || ctx.config.standbyCluster === undefined || ctx.obs.postgres.data.kind !== 'empty') return undefined;
   if (!hasSource(ctx)) return NO_SOURCE;
@@ -87,7 +88,8 @@ function awaitTurn(ctx: Context): Ruling | undefined {
   };
 }
 
-function copy(ctx: Context): Ruling | undefined {
+/** Rule C80. */
+export function cloneRemote(ctx: Context): Ruling | undefined {
   if (!isToCopy(ctx) || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
   const from = remoteTarget(ctx);
   if (!hasSource(ctx)) return NO_SOURCE;
@@ -111,8 +113,8 @@ function unslotted(from: FollowTarget): FollowTarget {
   return { ...from, slot: undefined };
 }
 
-/** Only this member has the finished copy, so it acquires the leader lock before it starts PostgreSQL. */
-function takeFirstKey(ctx: Context): Ruling | undefined {
+/** Rule C85. Only this member has the finished copy, so it acquires the leader lock before it starts PostgreSQL. */
+export function acquireFirstLock(ctx: Context): Ruling | undefined {
   const { data, postmaster } = ctx.obs.postgres;
   if (ctx.config.standbyCluster === undefined || !isMine(ctx) || ctx.view === undefined) return undefined;
   if (data.kind !== 'cluster' || postmaster !== undefined) return undefined;
@@ -125,12 +127,3 @@ function takeFirstKey(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.paceMs,
   };
 }
-
-/** These rules run before those that initialize an ordinary cluster. */
-export const COPY_CLUSTER_RULES: readonly Rule[] = [
-  { id: 'C72', title: 'create a standby cluster again when no member has data', match: startOver },
-  { id: 'C75', title: 'release /initialize after a failed clone of the remote cluster', match: releaseClaim },
-  { id: 'C77', title: 'let other members try to clone the remote cluster first', match: awaitTurn },
-  { id: 'C80', title: 'clone the remote cluster', match: copy },
-  { id: 'C85', title: 'acquire the first leader lock of a standby cluster', match: takeFirstKey },
-];

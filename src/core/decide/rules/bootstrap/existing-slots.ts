@@ -9,7 +9,7 @@ import { carriesSlots } from '../../../slots/carried-slots.ts';
 import { isIgnored } from '../../../slots/plan-slots.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asWarning, type Rule, type Ruling } from '../../context/ruling.ts';
+import { asWarning, type Ruling } from '../../context/ruling.ts';
 import { hasUnlistedSlots } from '../../questions/slots/slot-context.ts';
 
 function unmanagedSlots(
@@ -38,8 +38,8 @@ function isOfAbsentMember({ obs }: Context, slot: Slot, senders: readonly Sender
   return !slot.active || senders.some(({ name }) => slotNameOf(name) === slot.name);
 }
 
-/** Active slots count too, or they would be dropped when their consumer next disconnects. */
-function keepExistingSlots(ctx: Context): Ruling | undefined {
+/** Rule G40. Active slots count too, or they would be dropped when their consumer next disconnects. */
+export function keepExistingSlots(ctx: Context): Ruling | undefined {
   const { view, config, mem } = ctx;
   const server = ctx.primary ?? ctx.standby;
   if (!hasUnlistedSlots(ctx) || server === undefined || view === undefined) return undefined;
@@ -67,7 +67,3 @@ function addToIgnored({ config }: ClusterView, added: readonly { readonly name: 
     wakeInMs: LIMITS.paceMs,
   };
 }
-
-export const EXISTING_SLOT_RULES: readonly Rule[] = [
-  { id: 'G40', title: 'keep the replication slots of a server that was taken over', match: keepExistingSlots },
-];

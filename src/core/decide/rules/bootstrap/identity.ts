@@ -2,7 +2,7 @@ import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { missingConfigWrite } from '../../actions/write-config.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, type Rule, type Ruling, startJob, withHint } from '../../context/ruling.ts';
+import { asError, type Ruling, startJob, withHint } from '../../context/ruling.ts';
 import { isSystemId, localSystemId } from '../../questions/server/system-id.ts';
 
 /** This cluster name has never had a leader, and has no other members. */
@@ -20,10 +20,10 @@ function withdrawal(ctx: Context): NonNullable<Ruling['steps']> {
 }
 
 /**
- * PostgreSQL rejects the configured password, so the agent cannot manage it. An agent that has logged in before keeps
+ * Rule G05. PostgreSQL rejects the configured password, so the agent cannot manage it. An agent that has logged in before keeps
  * running, because the password is probably being changed.
  */
-function refusedLogin(ctx: Context): Ruling | undefined {
+export function exitOnRefusedLogin(ctx: Context): Ruling | undefined {
   const why = ctx.mem.loginRefused;
   if (why === undefined || ctx.held !== undefined) return undefined;
   const startedByUs = ctx.mem.startTries > 0 && ctx.obs.postgres.postmaster !== undefined;
@@ -32,11 +32,8 @@ function refusedLogin(ctx: Context): Ruling | undefined {
   return { why, level: 'ERROR', steps: [startJob(ctx, stop, LIMITS.stopMs)], wakeInMs: LIMITS.paceMs };
 }
 
-export const LOGIN_RULES: readonly Rule[] = [
-  { id: 'G05', title: "exit when PostgreSQL refuses the agent's login", match: refusedLogin },
-];
-
-function refuseForeignData(ctx: Context): Ruling | undefined {
+/** Rule G10. */
+export function refuseForeignData(ctx: Context): Ruling | undefined {
   const mine = localSystemId(ctx);
   const theirs = ctx.view?.initialize.value;
   if (mine === undefined || !isSystemId(theirs) || mine === theirs) return undefined;
@@ -71,7 +68,8 @@ function reportIdentity(ctx: Context): Ruling | undefined {
   };
 }
 
-function claimName(ctx: Context): Ruling | undefined {
+/** Rule G20. */
+export function writeSystemId(ctx: Context): Ruling | undefined {
   const { lastError, postmaster, sql } = ctx.obs.postgres;
   if (lastError === undefined || sql.kind === 'seen' || !isUnusedName(ctx)) return reportIdentity(ctx);
   // A start that only ran out of time may still succeed.
@@ -85,8 +83,7 @@ function claimName(ctx: Context): Ruling | undefined {
   };
 }
 
-export const IDENTITY_RULES: readonly Rule[] = [
-  { id: 'G10', title: 'refuse data that belongs to another cluster', match: refuseForeignData },
-  { id: 'G20', title: 'write the system identifier to etcd', match: claimName },
-  { id: 'G30', title: 'write the configuration to etcd', match: missingConfigWrite },
-];
+/** Rule G30. */
+export function writeConfig(ctx: Context): Ruling | undefined {
+  return missingConfigWrite(ctx);
+}

@@ -6,7 +6,7 @@ import type { ClusterView } from '../../../model/cluster.ts';
 import { takeOverOf } from '../../actions/take-over.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, type Rule, type Ruling, withHint } from '../../context/ruling.ts';
+import { asError, type Ruling, withHint } from '../../context/ruling.ts';
 import { watchdogLacks } from '../../questions/lease/watchdog.ts';
 import { isSystemId, localSystemId } from '../../questions/server/system-id.ts';
 
@@ -21,7 +21,8 @@ function isBlank({ initialize, term, leader, sync }: ClusterView): boolean {
   return leader === undefined && initialize.revision === 0 && term.revision === 0 && sync.revision === 0;
 }
 
-function wait(ctx: Context): Ruling | undefined {
+/** Rule F05. */
+export function waitBeforeTakeover(ctx: Context): Ruling | undefined {
   const { view, mem, obs } = ctx;
   if (!isUnmanaged(ctx) || mem.lastConfig !== undefined) return undefined;
   if (view !== undefined && !(isBlank(view) && obs.postgres.sql.kind === 'unknown')) return undefined;
@@ -32,7 +33,8 @@ function wait(ctx: Context): Ruling | undefined {
   };
 }
 
-function takeOverPrimary(ctx: Context): Ruling | undefined {
+/** Rule F06. */
+export function takeOverPrimary(ctx: Context): Ruling | undefined {
   const { view, primary, config } = ctx;
   if (!isUnmanaged(ctx) || view === undefined || primary === undefined) return undefined;
   if (!isBlank(view) || config.standbyCluster !== undefined) return undefined;
@@ -59,7 +61,8 @@ function objection(ctx: Context, view: ClusterView): Problem | undefined {
   return ctx.standby && REPLICATION_ERRORS.takeoverOfStandby();
 }
 
-function refuse(ctx: Context): Ruling | undefined {
+/** Rule F04. */
+export function refuseServer(ctx: Context): Ruling | undefined {
   if (!isUnmanaged(ctx)) return undefined;
   const isStopped = ctx.mem.lastConfig === undefined && ctx.obs.requests.some(({ kind }) => kind === 'shutdown');
   if (isStopped) {
@@ -69,10 +72,3 @@ function refuse(ctx: Context): Ruling | undefined {
   const problem = ctx.view && objection(ctx, ctx.view);
   return problem && { ...asError(problem), steps: [{ kind: 'exit', code: 1, why: withHint(problem) }] };
 }
-
-/** These rules run before any fencing. */
-export const CONVERSION_RULES: readonly Rule[] = [
-  { id: 'F04', title: 'refuse to take over a running server that does not fit this cluster', match: refuse },
-  { id: 'F05', title: 'wait before taking over a running server', match: wait },
-  { id: 'F06', title: 'take over a running primary and acquire the first leader lock', match: takeOverPrimary },
-];

@@ -4,19 +4,19 @@ import type { ClusterView } from '../../../model/cluster.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 import { failsafeListed, wasKornakTerm } from '../../questions/election/grants.ts';
 import { vacant } from '../../questions/election/vacant.ts';
 import { isSystemId } from '../../questions/server/system-id.ts';
 
-/** The text is Patroni's. The member still votes, because the WAL that it has matters to the election. */
-export function neverLead(ctx: Context): Ruling | undefined {
+/** Rule V35. The text is Patroni's. The member still votes, because the WAL that it has matters to the election. */
+export function obeyNofailover(ctx: Context): Ruling | undefined {
   if (vacant(ctx) === undefined || !isNeverLeader(ctx.obs.self.tags)) return undefined;
   return { why: 'following a different leader because I am not allowed to promote', wakeInMs: LIMITS.primaryQuietMs };
 }
 
-/** Without a valid /sync, only the last leader certainly has every acknowledged commit. It rewrites /sync once it leads. */
-export function unreadableSync(ctx: Context): Ruling | undefined {
+/** Rule V45. Without a valid /sync, only the last leader certainly has every acknowledged commit. It rewrites /sync once it leads. */
+export function requireValidSync(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || !it.view.nonsense.some(({ key }) => key.endsWith('/sync'))) return undefined;
   const last = it.view.term.value?.name;
@@ -25,7 +25,8 @@ export function unreadableSync(ctx: Context): Ruling | undefined {
   return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-export function unknownCluster(ctx: Context): Ruling | undefined {
+/** Rule V40. */
+export function requireSystemId(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || isSystemId(it.view.initialize.value)) return undefined;
   return {
@@ -34,8 +35,8 @@ export function unknownCluster(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A member that the last leader did not ask for grants must not lead, because that leader may still be running. */
-function notListed(ctx: Context): Ruling | undefined {
+/** Rule V47. A member that the last leader did not ask for grants must not lead, because that leader may still be running. */
+export function requireListing(ctx: Context): Ruling | undefined {
   if (ctx.view === undefined || vacant(ctx) === undefined) return undefined;
   // Only this member itself could be leading in failsafe mode.
   if (ctx.view.term.value?.name === ctx.me && wasKornakTerm(ctx)) return undefined;
@@ -53,13 +54,7 @@ function unreadableMap(ctx: Context, { term }: ClusterView): Ruling | undefined 
   return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-export const NOT_LISTED: Rule = {
-  id: 'V47',
-  title: 'leave the leader lock to the members in /failsafe',
-  match: notListed,
-};
-
-/** In maintenance mode only a requested candidate may lead. The other members only vote. */
+/** Rule V46. In maintenance mode only a requested candidate may lead. The other members only vote. */
 export function awaitNamed(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || !ctx.paused || it.view.failover.value?.candidate === ctx.me) return undefined;

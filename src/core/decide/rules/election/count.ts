@@ -8,15 +8,11 @@ import { shortLeaseMs } from '../../../settings/leader-lease.ts';
 import { acquireAsWinner } from '../../actions/take-over.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 import { failsafeListed } from '../../questions/election/grants.ts';
 import { departedLeader, liveRivals } from '../../questions/election/rivals.ts';
 import { formerLeader, positionOf, sawLeaderEnd, vacant, type Vacant } from '../../questions/election/vacant.ts';
 import { lastLeaseMs } from '../../questions/lease/lease-length.ts';
-import { neverLead } from './barred.ts';
-import { awaitLastLeader } from './old-leader.ts';
-import { lagging, onOldTimeline, outsider } from './stand-aside.ts';
-import { holdBack } from './stay-out.ts';
 
 /** An answer from before the leader key disappeared does not show which member is a primary now. A failed request still counts. */
 function answersSince(ctx: Context, sinceMs: number): ReadonlyMap<string, Seen<PeerStatus>> {
@@ -84,14 +80,16 @@ function betterWaitMs(ctx: Context, it: Vacant): number {
   return sawLeaderEnd(ctx, it) ? LIMITS.betterWaitMs : LIMITS.betterWaitMs + startWaitMs;
 }
 
-function awaitVotes(ctx: Context): Ruling | undefined {
+/** Rule V76. */
+export function awaitVotes(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   const result = it === undefined ? undefined : resultOf(ctx, it);
   if (result?.kind !== 'wait' || result.for !== 'votes') return undefined;
   return { why: `leader election: ${result.why}`, level: 'DEBUG', wakeInMs: LIMITS.paceMs };
 }
 
-function awaitBetter(ctx: Context): Ruling | undefined {
+/** Rule V78. */
+export function awaitBetter(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   const result = it === undefined ? undefined : resultOf(ctx, it);
   if (result?.kind !== 'wait' || result.for !== 'better') return undefined;
@@ -100,37 +98,17 @@ function awaitBetter(ctx: Context): Ruling | undefined {
   return { why: result.why, memory: { better: since }, wakeInMs: LIMITS.paceMs };
 }
 
-function winElection(ctx: Context): Ruling | undefined {
+/** Rule V80. */
+export function winElection(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   const result = it === undefined ? undefined : resultOf(ctx, it);
   return it === undefined || result?.kind !== 'take' ? undefined : acquireAsWinner(ctx, it, result);
 }
 
-function loseElection(ctx: Context): Ruling | undefined {
+/** Rule V85. */
+export function loseElection(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   const result = it === undefined ? undefined : resultOf(ctx, it);
   if (result?.kind !== 'no') return undefined;
   return { why: `not acquiring the leader lock: ${result.why}`, wakeInMs: LIMITS.nudgeMs };
 }
-
-export const BACKOFF_RULES: readonly Rule[] = [
-  { id: 'V05', title: 'delay the election while WAL still arrives', match: holdBack },
-];
-
-export const NEVER_LEAD_RULES: readonly Rule[] = [
-  { id: 'V35', title: 'stay a replica because of the nofailover tag', match: neverLead },
-];
-
-export const OUTAGE_RULES: readonly Rule[] = [
-  { id: 'V55', title: 'wait for the last leader after a total outage', match: awaitLastLeader },
-];
-
-export const RACE_RULES: readonly Rule[] = [
-  { id: 'V65', title: 'leave the leader lock to the synchronous members', match: outsider },
-  { id: 'V70', title: 'stay a replica: lag exceeds maximum_lag_on_failover', match: lagging },
-  { id: 'V72', title: 'stay a replica: the timeline is outdated', match: onOldTimeline },
-  { id: 'V76', title: 'wait for the votes of other members', match: awaitVotes },
-  { id: 'V78', title: 'wait for a better candidate', match: awaitBetter },
-  { id: 'V80', title: 'acquire the leader lock', match: winElection },
-  { id: 'V85', title: 'stay a replica: too few votes, or another primary is running', match: loseElection },
-];

@@ -35,7 +35,8 @@ function refuse({ name }: UnguardedMark, danger: string): Ruling {
   return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-export function unguardedLeader(ctx: Context): Ruling | undefined {
+/** Rule V48. */
+export function awaitUnguarded(ctx: Context): Ruling | undefined {
   const it = markedLastLeader(ctx);
   if (it === undefined) return undefined;
   const address = addressToInspect(ctx, it);
@@ -55,7 +56,7 @@ function checking({ name }: UnguardedMark): Ruling {
   };
 }
 
-/** The WAL receiver has stopped and the vote is cast meanwhile, so only the takeover is left when the wait ends. */
+/** Rule V49. The WAL receiver has stopped and the vote is cast meanwhile, so only the takeover is left when the wait ends. */
 export function awaitRenewal(ctx: Context): Ruling | undefined {
   const suspicion = vacant(ctx)?.suspicion;
   if (suspicion?.isEarly !== true) return undefined;
@@ -88,8 +89,8 @@ function votesDecide(ctx: Context, view: ClusterView): boolean {
   return union.length > 0 && (containsName(union, ctx.me) || view.failover.value?.candidate !== ctx.me);
 }
 
-/** With asynchronous replication, the old leader may accept writes for as long as its lease could have lasted. */
-export function waitOutDeadline(ctx: Context): Ruling | undefined {
+/** Rule V50. With asynchronous replication, the old leader may accept writes for as long as its lease could have lasted. */
+export function awaitLeaseExpiry(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || votesDecide(ctx, it.view)) return undefined;
   const leftMs = deadlineAheadMs(ctx, it);
@@ -124,7 +125,7 @@ function lastLeaderWaitMs({ config, me }: Context, { failsafe, status }: Cluster
 }
 
 /**
- * After a total outage, the first member to return may not have the most WAL. With synchronous replication the votes
+ * Rule V55. After a total outage, the first member to return may not have the most WAL. With synchronous replication the votes
  * decide. Without it, only the last leader certainly has everything, so the others wait `kornak.last_leader_wait` for it.
  */
 export function awaitLastLeader(ctx: Context): Ruling | undefined {

@@ -8,7 +8,7 @@ import { sameUpstream } from '../../../topology/upstream.ts';
 import { settingsWith } from '../../actions/settings.ts';
 import { type Context, followTarget } from '../../context/context.ts';
 import { LIMITS, RELOADS_UPSTREAM } from '../../context/limits.ts';
-import { type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { type Ruling, startJob } from '../../context/ruling.ts';
 import { mayStream } from '../../questions/election/own-vote.ts';
 import { vacant, type Vacant } from '../../questions/election/vacant.ts';
 import { isSpare } from '../../questions/members/sync-standbys.ts';
@@ -65,8 +65,8 @@ function awaitCatchUp(
   return { why: `leader election: waiting for WAL from ${source}`, level: 'DEBUG', wakeInMs: CATCH_UP_POLL_MS };
 }
 
-/** Streams from a replica that is ahead, once for each suspicion. This member has not voted, so it has no position to keep. */
-function catchUpWithSpare(ctx: Context): Ruling | undefined {
+/** Rule V07. Streams from a replica that is ahead, once for each suspicion. This member has not voted, so it has no position to keep. */
+export function catchUpWithSpare(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it?.suspicion?.isSilent !== true || !mayStream(ctx)) return undefined;
   const { suspicion, standby } = it;
@@ -99,8 +99,8 @@ function isUpstreamSilent(ctx: Context, leader: string, { upstream, receiver, se
   return (receiver?.lastMessageAgeMs ?? Infinity) >= SILENT_MS;
 }
 
-/** A leader that was only paused sends more WAL when it resumes, before it learns that it has been replaced. */
-function leaveSuspectedLeader(ctx: Context): Ruling | undefined {
+/** Rule R12. A leader that was only paused sends more WAL when it resumes, before it learns that it has been replaced. */
+export function leaveSuspectedLeader(ctx: Context): Ruling | undefined {
   const { leader, standby, mem, nowMs } = ctx;
   const leftMs = (mem.suspicionReportedMs ?? -Infinity) + DISCONNECTED_MS - nowMs;
   if (leader === undefined || standby === undefined || leftMs <= 0) return undefined;
@@ -110,12 +110,3 @@ function leaveSuspectedLeader(ctx: Context): Ruling | undefined {
   const steps = [startJob(ctx, { kind: 'cutOff', settings: settingsWith(ctx, undefined) }, LIMITS.cutOffMs)];
   return { why, steps, wakeInMs: LIMITS.paceMs };
 }
-
-export const SPARE_REPLICA_RULES: readonly Rule[] = [
-  {
-    id: 'V07',
-    title: 'let the other replicas disconnect, and catch up with one that is ahead',
-    match: catchUpWithSpare,
-  },
-  { id: 'R12', title: 'disconnect from a leader that a synchronous standby suspects', match: leaveSuspectedLeader },
-];

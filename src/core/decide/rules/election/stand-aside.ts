@@ -46,8 +46,8 @@ function unableNow(ctx: Context, waitedMs: number): string | undefined {
   return leftMs > 0 ? `leaving the leader lock to other members for ${Math.ceil(leftMs / 1000)} s` : undefined;
 }
 
-/** The vote keeps the received position. A lower one would let a member without the acknowledged commits win. */
-export function unreadableWal(ctx: Context): Ruling | undefined {
+/** Rule V60. The vote keeps the received position. A lower one would let a member without the acknowledged commits win. */
+export function yieldIfWalUnreadable(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it?.standby.hasUnreadableWal !== true || mayLoseUnreplayed(ctx, it)) return undefined;
   if (it.waitedMs < LIMITS.voteWaitMs)
@@ -66,7 +66,8 @@ function mayLoseUnreplayed(ctx: Context, { view, standby }: Vacant): boolean {
   return unionOf(view).length === 0 && behind <= BigInt(config.maximumLagOnFailoverBytes);
 }
 
-export function otherSortOrder(ctx: Context): Ruling | undefined {
+/** Rule V60. */
+export function yieldIfCollationDiffers(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || reindexBar(it.view, ctx.me, { kornak: ctx.obs.postgres.fitness }) === undefined)
     return undefined;
@@ -74,34 +75,35 @@ export function otherSortOrder(ctx: Context): Ruling | undefined {
   return { why: problem.message, level: 'WARNING', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-export function standAside(ctx: Context): Ruling | undefined {
+/** Rule V60. */
+export function yieldIfUnable(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
-  if (it === undefined) return undefined;
-  const { waitedMs } = it;
-  const why = unableNow(ctx, waitedMs);
-  if (why !== undefined) return { why, wakeInMs: LIMITS.paceMs };
-  const request = it.view.failover.value;
-  const named = namedCandidate(ctx, request, waitedMs);
-  if (named !== undefined && named !== ctx.me)
-    return {
-      why: `waiting for the requested candidate, ${named}, to acquire the leader lock`,
-      wakeInMs: LIMITS.paceMs,
-    };
-  const leaving = request?.leader === ctx.me && waitedMs < LIMITS.switchedAwayMs;
-  return leaving && mayOthersLead(ctx)
-    ? {
-        why: 'waiting for another member to acquire the leader lock after the switchover',
-        level: 'DEBUG',
-        wakeInMs: LIMITS.paceMs,
-      }
-    : undefined;
+  const why = it && unableNow(ctx, it.waitedMs);
+  return why === undefined ? undefined : { why, wakeInMs: LIMITS.paceMs };
+}
+
+/** Rule V60. */
+export function yieldToCandidate(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  const named = it && namedCandidate(ctx, it.view.failover.value, it.waitedMs);
+  if (named === undefined || named === ctx.me) return undefined;
+  return { why: `waiting for the requested candidate, ${named}, to acquire the leader lock`, wakeInMs: LIMITS.paceMs };
+}
+
+/** Rule V60. */
+export function yieldAfterSwitchover(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  const isLeaving = it?.view.failover.value?.leader === ctx.me && it.waitedMs < LIMITS.switchedAwayMs;
+  if (!isLeaving || !mayOthersLead(ctx)) return undefined;
+  const why = 'waiting for another member to acquire the leader lock after the switchover';
+  return { why, level: 'DEBUG', wakeInMs: LIMITS.paceMs };
 }
 
 /**
- * A member outside /sync may lack acknowledged commits. It leads only if an operator names it and no synchronous member
+ * Rule V65. A member outside /sync may lack acknowledged commits. It leads only if an operator names it and no synchronous member
  * takes over.
  */
-export function outsider(ctx: Context): Ruling | undefined {
+export function yieldToSyncSet(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   const union = it === undefined ? [] : unionOf(it.view);
   if (it === undefined || union.length === 0 || containsName(union, ctx.me)) return undefined;
@@ -121,7 +123,8 @@ export function outsider(ctx: Context): Ruling | undefined {
   });
 }
 
-export function lagging(ctx: Context): Ruling | undefined {
+/** Rule V70. */
+export function yieldIfLagging(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || unionOf(it.view).length > 0 || isNamed(ctx, it.view)) return undefined;
   const behind = bytesBehind(it.view, positionOf(it.standby));
@@ -132,7 +135,8 @@ export function lagging(ctx: Context): Ruling | undefined {
   };
 }
 
-export function onOldTimeline(ctx: Context): Ruling | undefined {
+/** Rule V72. */
+export function yieldIfOnOldTimeline(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || !ctx.config.checkTimeline || isNamed(ctx, it.view)) return undefined;
   const [own, cluster] = [it.standby.timeline, clusterTimeline(it.view)];

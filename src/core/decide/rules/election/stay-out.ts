@@ -2,13 +2,13 @@ import { containsName, unionOf } from '../../../election/union.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 import { boundMs } from '../../questions/election/grants.ts';
 import { areOldGrantsVoid, deferralMs, isHandedOver } from '../../questions/election/handover.ts';
 import { vacant, type Vacant } from '../../questions/election/vacant.ts';
 
-/** The leader may be alive and rely on the grant, so replication from it also continues. */
-function keepGrant(ctx: Context): Ruling | undefined {
+/** Rule V02. The leader may be alive and rely on the grant, so replication from it also continues. */
+export function keepGrant(ctx: Context): Ruling | undefined {
   if (ctx.view === undefined || ctx.leader !== undefined || ctx.held !== undefined || ctx.standby === undefined)
     return undefined;
   const leftMs = boundMs(ctx);
@@ -24,22 +24,16 @@ function keepGrant(ctx: Context): Ruling | undefined {
   };
 }
 
-export const KEEP_GRANT: Rule = {
-  id: 'V02',
-  title: 'stay out of the election during a failsafe grant',
-  match: keepGrant,
-};
-
 function mayBeAlive({ obs }: Context, { view, suspicion }: Vacant): boolean {
   // A leader is suspected only if no WAL arrives from it.
   return suspicion === undefined && view.failover.value?.candidate === undefined && obs.vacancy?.manner !== 'released';
 }
 
 /**
- * `primary_race_backoff`: if WAL still arrives, the leader is alive and has only lost its lock. Without that evidence
+ * Rule V05. `primary_race_backoff`: if WAL still arrives, the leader is alive and has only lost its lock. Without that evidence
  * there is no reason to wait.
  */
-export function holdBack(ctx: Context): Ruling | undefined {
+export function awaitBackoff(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   const { primaryRaceBackoffMs, paused } = ctx.config;
   if (it === undefined || paused || it.waitedMs >= primaryRaceBackoffMs || !mayBeAlive(ctx, it)) return undefined;
@@ -57,7 +51,7 @@ function isVoteNeeded(view: ClusterView, me: string): boolean {
   return union.length === 0 || containsName(union, me);
 }
 
-/** A member that has not voted can follow the successor with one reload, and without a write to etcd. */
+/** Rule V08. A member that has not voted can follow the successor with one reload, and without a write to etcd. */
 export function leaveToSuccessor(ctx: Context): Ruling | undefined {
   const it = isHandedOver(ctx) ? vacant(ctx) : undefined;
   if (it === undefined || it.standby.receiver?.status === 'streaming' || isVoteNeeded(it.view, ctx.me))

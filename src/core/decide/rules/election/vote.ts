@@ -8,15 +8,11 @@ import { sizeText } from '../../../model/units.ts';
 import { cutOffForElection } from '../../actions/voting.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { EventDraft, Rule, Ruling } from '../../context/ruling.ts';
+import type { EventDraft, LaterRules, Ruling } from '../../context/ruling.ts';
 import { isHandedOver } from '../../questions/election/handover.ts';
 import { ownVote } from '../../questions/election/own-vote.ts';
 import { positionOf, vacant } from '../../questions/election/vacant.ts';
 import { forcedCandidate, leadsDespiteLoss } from '../../questions/wal/wal-state.ts';
-import { awaitNamed, NOT_LISTED, unknownCluster, unreadableSync } from './barred.ts';
-import { awaitRenewal, unguardedLeader, waitOutDeadline } from './old-leader.ts';
-import { otherSortOrder, standAside, unreadableWal } from './stand-aside.ts';
-import { KEEP_GRANT, leaveToSuccessor } from './stay-out.ts';
 
 /** A key that vanished while nothing watched its lease may have expired too. With votes, the cause does not matter. */
 const GONE = { released: 'was released', expired: 'has expired', vanished: 'is gone' } as const;
@@ -26,7 +22,8 @@ function isCutOff(ctx: Context, { receiverRuns, upstream }: StandbyStatus): bool
   return ctx.mem.isCutOff && !receiverRuns && upstream === undefined;
 }
 
-function cutOff(ctx: Context): Ruling | undefined {
+/** Rule V10. */
+export function stopReceiver(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || isCutOff(ctx, it.standby)) return undefined;
   const cause =
@@ -62,7 +59,8 @@ function suspectedEvent({ leader, term, why, sinceMs, heardMs }: Suspicion): Eve
   };
 }
 
-function learnPosition(ctx: Context): Ruling | undefined {
+/** Rule V20. */
+export function replayLocalWal(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || it.standby.replayedAll) return undefined;
   return {
@@ -73,11 +71,11 @@ function learnPosition(ctx: Context): Ruling | undefined {
 }
 
 /**
- * An election assumes that each member of /sync still has the WAL that it once had. A restored data directory can be
+ * Rule V25. An election assumes that each member of /sync still has the WAL that it once had. A restored data directory can be
  * detected only on the last leader. Without synchronous replication, maximum_lag_on_failover applies to it as to any
  * other member.
  */
-function dataRolledBack(ctx: Context): Ruling | undefined {
+export function withholdRolledBack(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || unionOf(it.view).length === 0 || it.view.failover.value?.candidate === ctx.me)
     return undefined;
@@ -88,8 +86,8 @@ function dataRolledBack(ctx: Context): Ruling | undefined {
   return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-/** The vote is not updated as replay advances: each write would fail the takeover that counts it. */
-function vote(ctx: Context): Ruling | undefined {
+/** Rule V30. The vote is not updated as replay advances: each write would fail the takeover that counts it. */
+export function publishVote(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined) return undefined;
   const { term, position, readiness } = ownVote(it);
@@ -104,35 +102,11 @@ function vote(ctx: Context): Ruling | undefined {
   };
 }
 
-export const VACANT_RULES: readonly Rule[] = [
-  KEEP_GRANT,
-  { id: 'V10', title: 'stop the WAL receiver when the cluster has no leader', match: cutOff },
-  { id: 'V20', title: 'replay local WAL before voting', match: learnPosition },
-  { id: 'V25', title: 'do not vote with data that was restored to an earlier state', match: dataRolledBack },
-  { id: 'V30', title: 'vote: publish the final WAL position', match: vote },
-  { id: 'V40', title: 'hold no election without a system identifier', match: unknownCluster },
-  { id: 'V45', title: 'wait for the last leader while /sync is invalid', match: unreadableSync },
-  NOT_LISTED,
-  { id: 'V46', title: 'wait for the requested candidate in maintenance mode', match: awaitNamed },
-  {
-    id: 'V48',
-    title: 'do not take over while an unguarded last leader may acknowledge commits',
-    match: unguardedLeader,
-  },
-  { id: 'V49', title: "give a suspected leader time to renew its lease after etcd's election", match: awaitRenewal },
-  { id: 'V50', title: 'wait until the lease of a vanished leader has expired', match: waitOutDeadline },
-  {
-    id: 'V60',
-    title: 'leave the leader lock to a requested or healthier member',
-    match: (ctx) => unreadableWal(ctx) ?? otherSortOrder(ctx) ?? standAside(ctx),
-  },
-];
-
 /**
- * Runs the rest of the election as if this member had voted. If it wins, the vote need not be written: the takeover would
+ * Rule V28. Runs the rest of the election as if this member had voted. If it wins, the vote need not be written: the takeover would
  * delete it again. Revision 0 makes the transaction check that there is none.
  */
-function acquireDirectly(ctx: Context, laterRules: () => readonly Rule[]): Ruling | undefined {
+export function acquireDirectly(ctx: Context, laterRules: LaterRules): Ruling | undefined {
   const { view, obs, me } = ctx;
   const it = isHandedOver(ctx) ? vacant(ctx) : undefined;
   if (view === undefined || it === undefined || obs.undone === 'takeKey') return undefined;
@@ -143,16 +117,4 @@ function acquireDirectly(ctx: Context, laterRules: () => readonly Rule[]): Rulin
     if (ruling !== undefined) return ruling.steps?.[0]?.kind === 'takeKey' ? ruling : undefined;
   }
   return undefined;
-}
-
-/** `rulesAfter` returns the rules that rank below the given one. */
-export function handoverRules(rulesAfter: (id: Rule['id']) => readonly Rule[]): readonly Rule[] {
-  return [
-    { id: 'V08', title: 'leave a released lock to the successor without voting', match: leaveToSuccessor },
-    {
-      id: 'V28',
-      title: 'acquire a released lock directly if no further vote is needed',
-      match: (ctx) => acquireDirectly(ctx, () => rulesAfter('V28')),
-    },
-  ];
 }

@@ -1,14 +1,14 @@
 import { jobHas } from '../../../model/job-kinds.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 
 /**
- * An agent that adopts a term does not know what the previous agent last set, or which of its writes are still in
+ * Rule P05. An agent that adopts a term does not know what the previous agent last set, or which of its writes are still in
  * flight. Until a write of its own is confirmed, /sync could come to list a standby that a newly started server would
  * not wait for.
  */
-function settleSync(ctx: Context): Ruling | undefined {
+export function settleSync(ctx: Context): Ruling | undefined {
   const { held, mem, obs, view } = ctx;
   if (held === undefined || view === undefined || mem.syncNamesSet !== undefined || !obs.unsettled.has('sync'))
     return undefined;
@@ -21,8 +21,3 @@ function settleSync(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.paceMs,
   };
 }
-
-/** These rules run before anything is started or restarted under an adopted lease. */
-export const ADOPTED_RULES: readonly Rule[] = [
-  { id: 'P05', title: 'invalidate pending writes of /sync by the previous agent', match: settleSync },
-];

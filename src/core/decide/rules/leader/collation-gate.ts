@@ -6,7 +6,7 @@ import { releaseStep } from '../../actions/release.ts';
 import { settingsGiven, settingsWith } from '../../actions/settings.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { type Ruling, startJob } from '../../context/ruling.ts';
 
 /** Counts as an attempt to promote, so that L30 limits the repetitions. */
 function restartWithoutWorkers(ctx: Context, term: number, { receivedLsn }: StandbyStatus): Ruling {
@@ -45,7 +45,8 @@ function electedWal(
   return standby.replayStall === undefined ? 'replaying' : undefined;
 }
 
-function prepareGate(ctx: Context): Ruling | undefined {
+/** Rule L37. */
+export function prepareGate(ctx: Context): Ruling | undefined {
   const { held, standby, config, obs } = ctx;
   if (held === undefined || standby === undefined || config.standbyCluster !== undefined) return undefined;
   const wakeInMs = LIMITS.paceMs;
@@ -59,7 +60,3 @@ function prepareGate(ctx: Context): Ruling | undefined {
   if (step === 'stopWorkers') return restartWithoutWorkers(ctx, held.term, standby);
   return step && { why: 'checking the collations before the promotion', wakeInMs };
 }
-
-export const COLLATION_GATE_RULES: readonly Rule[] = [
-  { id: 'L37', title: 'check the collations, and stop background writers, before promotion', match: prepareGate },
-];

@@ -5,7 +5,7 @@ import type { Step } from '../../../model/plan.ts';
 import { hasNewSettings, settingsGiven, settingsWith } from '../../actions/settings.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 import { isLeaseOutdated } from '../../questions/lease/lease-length.ts';
 import { checkpointTask } from '../../tasks/checkpoint-task.ts';
 import { failsafeTask } from '../../tasks/failsafe-task.ts';
@@ -109,7 +109,8 @@ function withoutSecondSettings(steps: readonly Step[]): readonly Step[] {
   return merged.filter((step) => step !== second);
 }
 
-function upkeep(ctx: Context): Ruling | undefined {
+/** Rule P10. */
+export function upkeep(ctx: Context): Ruling | undefined {
   const leadership = leading(ctx);
   if (leadership === undefined) return undefined;
   const tasks = TASKS.map((task) => task(leadership)).filter((task) => task !== undefined);
@@ -125,16 +126,8 @@ function upkeep(ctx: Context): Ruling | undefined {
   };
 }
 
-function lead(ctx: Context): Ruling | undefined {
+/** Rule P90. */
+export function stayLeader(ctx: Context): Ruling | undefined {
   if (ctx.held === undefined || ctx.primary === undefined) return undefined;
   return { why: `no action. I am (${ctx.me}), the leader with the lock`, wakeInMs: LIMITS.primaryQuietMs };
 }
-
-export const LEADING_RULES: readonly Rule[] = [
-  {
-    id: 'P10',
-    title: 'maintain synchronous standbys, checkpoint, slots, history, WAL position and settings',
-    match: upkeep,
-  },
-  { id: 'P90', title: 'continue as the leader', match: lead },
-];

@@ -4,12 +4,12 @@ import { releaseStep } from '../../actions/release.ts';
 import { hasNewSettings, initialSyncNames, settingsGiven, settingsWith } from '../../actions/settings.ts';
 import { claimedTimeline, type Context, type HeldLease } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { type Ruling, startJob } from '../../context/ruling.ts';
 import { leadsStandby } from '../../context/standby-cluster.ts';
 import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
 
-/** etcd shows this member as leader, but this agent holds no lease and nothing here writes. Releasing lets the election begin. */
-function releaseStaleLock(ctx: Context): Ruling | undefined {
+/** Rule L10. etcd shows this member as leader, but this agent holds no lease and nothing here writes. Releasing lets the election begin. */
+export function releaseStaleLock(ctx: Context): Ruling | undefined {
   const { leader, obs } = ctx;
   if (leader === undefined || leader.name !== ctx.me || obs.lease.kind !== 'none' || ctx.mayWrite) return undefined;
   if (!surelyWritesNothing(ctx))
@@ -38,8 +38,8 @@ function releaseStaleLock(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A release with an unknown outcome may have succeeded. Another member may lead by now, so this one must not become a primary. */
-function releaseAgain(ctx: Context): Ruling | undefined {
+/** Rule L15. A release with an unknown outcome may have succeeded. Another member may lead by now, so this one must not become a primary. */
+export function releaseAgain(ctx: Context): Ruling | undefined {
   if (ctx.held === undefined || ctx.mayWrite || !ctx.obs.unsettled.has('release')) return undefined;
   return {
     why: 'the outcome of releasing the leader lock is unknown; retrying',
@@ -55,7 +55,8 @@ function toPromote(ctx: Context): { readonly held: HeldLease; readonly standby: 
   return { held, standby };
 }
 
-function cutOff(ctx: Context): Ruling | undefined {
+/** Rule L20. */
+export function stopReceiver(ctx: Context): Ruling | undefined {
   const it = toPromote(ctx);
   if (it === undefined || (!it.standby.receiverRuns && it.standby.upstream === undefined)) return undefined;
   return {
@@ -72,7 +73,8 @@ function isClaimUsed(ctx: Context): boolean {
   return timeline !== undefined && ctx.standby !== undefined && ctx.standby.timeline >= timeline;
 }
 
-function giveUp(ctx: Context): Ruling | undefined {
+/** Rule L30. */
+export function giveUpPromotion(ctx: Context): Ruling | undefined {
   const it = toPromote(ctx);
   if (it === undefined) return undefined;
   if (isClaimUsed(ctx)) {
@@ -99,8 +101,8 @@ function giveUp(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A failed pre_promote ends the term, because the script may allow another member. */
-function giveUpRefused(ctx: Context): Ruling | undefined {
+/** Rule L32. A failed pre_promote ends the term, because the script may allow another member. */
+export function giveUpVetoed(ctx: Context): Ruling | undefined {
   const { mem } = ctx;
   const held = toPromote(ctx)?.held;
   if (held === undefined || mem.prePromoteRefused !== held.term) return undefined;
@@ -123,7 +125,8 @@ function giveUpRefused(ctx: Context): Ruling | undefined {
   };
 }
 
-function runPrePromote(ctx: Context): Ruling | undefined {
+/** Rule L35. */
+export function runPrePromote(ctx: Context): Ruling | undefined {
   const { mem, obs } = ctx;
   const held = toPromote(ctx)?.held;
   if (held === undefined || claimedTimeline(ctx) === undefined) return undefined;
@@ -148,7 +151,8 @@ function mustReplayBacklog({ standby, view }: Context): boolean {
   );
 }
 
-function promote(ctx: Context): Ruling | undefined {
+/** Rule L40. */
+export function promote(ctx: Context): Ruling | undefined {
   const held = toPromote(ctx)?.held;
   const timeline = claimedTimeline(ctx);
   if (held === undefined || ctx.view === undefined || timeline === undefined) return undefined;
@@ -170,7 +174,8 @@ function promote(ctx: Context): Ruling | undefined {
   };
 }
 
-function waitToServe(ctx: Context): Ruling | undefined {
+/** Rule L50. */
+export function waitToServe(ctx: Context): Ruling | undefined {
   if (ctx.held === undefined || ctx.primary !== undefined || ctx.obs.postgres.postmaster === undefined)
     return undefined;
   if (leadsStandby(ctx)) return undefined;
@@ -180,14 +185,3 @@ function waitToServe(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.paceMs,
   };
 }
-
-export const OWN_KEY_RULES: readonly Rule[] = [
-  { id: 'L10', title: 'release a stale leader lock', match: releaseStaleLock },
-  { id: 'L15', title: 'retry a release whose outcome is unknown', match: releaseAgain },
-  { id: 'L20', title: 'stop the WAL receiver before promotion', match: cutOff },
-  { id: 'L30', title: 'release the leader lock if promotion fails or the timeline is in use', match: giveUp },
-  { id: 'L32', title: 'release the leader lock if pre_promote fails', match: giveUpRefused },
-  { id: 'L35', title: 'run pre_promote', match: runPrePromote },
-  { id: 'L40', title: 'promote', match: promote },
-  { id: 'L50', title: 'wait for PostgreSQL to accept connections', match: waitToServe },
-];

@@ -8,7 +8,7 @@ import { whomToFollow } from '../../../topology/whom-to-follow.ts';
 import { settingsWith, syncManner } from '../../actions/settings.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 import { replayOfVoters } from '../../questions/leader/missed-voters.ts';
 import { streamsEvenIfUnqueried } from '../../questions/members/streaming.ts';
 import { runningOthers } from '../../questions/members/sync-standbys.ts';
@@ -64,7 +64,8 @@ function waitFor(ctx: Context, spares: readonly string[]): Ruling | undefined {
   };
 }
 
-function replaceVoters(ctx: Context): Ruling | undefined {
+/** Rule L45. */
+export function replaceVoters(ctx: Context): Ruling | undefined {
   const { view, held, config, mem, nowMs } = ctx;
   if (view === undefined || held === undefined || config.synchronousMode === 'off') return undefined;
   if (nowMs - (mem.votersMissedMs ?? nowMs) <= config.healthTimeoutMs) return undefined;
@@ -83,7 +84,3 @@ function replaceVoters(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.paceMs,
   };
 }
-
-export const REJECTED_RULES: readonly Rule[] = [
-  { id: 'L45', title: 'stop waiting for a lost standby while the primary cannot be queried', match: replaceVoters },
-];

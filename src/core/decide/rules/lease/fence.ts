@@ -6,7 +6,7 @@ import type { Step } from '../../../model/plan.ts';
 import { takeOverAgain } from '../../actions/take-over.ts';
 import type { Context, HeldLease } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 import { UNKNOWN_MAP, whyNotAgain } from '../../questions/lease/failsafe.ts';
 import { isolatedForMs } from '../../questions/lease/isolation.ts';
 import { adoptedLeaseMs } from '../../questions/lease/lease-length.ts';
@@ -24,7 +24,8 @@ function adoptable(ctx: Context): ArmedGuard | undefined {
   return same && ctx.nowMs < guard.deadlineMs ? guard : undefined;
 }
 
-function adopt(ctx: Context): Ruling | undefined {
+/** Rule F10. */
+export function resumeLease(ctx: Context): Ruling | undefined {
   const guard = adoptable(ctx);
   if (guard === undefined || !ctx.mayWrite) return undefined;
   const { term, leaseId, deadlineMs } = guard;
@@ -44,8 +45,8 @@ function adopt(ctx: Context): Ruling | undefined {
   };
 }
 
-/** The guard's deadline applies until etcd shows which member holds the leader lock. */
-function waitForEtcd(ctx: Context): Ruling | undefined {
+/** Rule F20. The guard's deadline applies until etcd shows which member holds the leader lock. */
+export function waitForEtcd(ctx: Context): Ruling | undefined {
   const { guard, lease } = ctx.obs;
   if (!ctx.mayWrite || ctx.held !== undefined || ctx.view !== undefined || lease.kind !== 'none') return undefined;
   if (guard.kind !== 'armed' || ctx.nowMs >= guard.deadlineMs) return undefined;
@@ -75,7 +76,8 @@ function reasonToFence(ctx: Context): string | undefined {
   return lockLoss(ctx);
 }
 
-function fence(ctx: Context): Ruling | undefined {
+/** Rule F30. */
+export function killWithoutLease(ctx: Context): Ruling | undefined {
   const why = reasonToFence(ctx);
   if (why === undefined) return undefined;
   const problem = HA_ERRORS.primaryFenced({ reason: why });
@@ -103,10 +105,10 @@ function fence(ctx: Context): Ruling | undefined {
 }
 
 /**
- * Other rules start or promote PostgreSQL because the lease is valid, so it must end with its lock. A renewal would find the loss too,
+ * Rule F35. Other rules start or promote PostgreSQL because the lease is valid, so it must end with its lock. A renewal would find the loss too,
  * but renewals may have stopped. After a release with an unknown outcome the lock is expected to be gone, and the release is retried.
  */
-function endLeaseWithoutLock(ctx: Context): Ruling | undefined {
+export function endLeaseWithoutLock(ctx: Context): Ruling | undefined {
   const loss = lockLoss(ctx);
   if (loss === undefined || ctx.obs.unsettled.has('release')) return undefined;
   return { why: `${loss}; ending the leader lease`, level: 'DEBUG', steps: [END_LEASE], wakeInMs: LIMITS.paceMs };
@@ -117,8 +119,8 @@ function isStillCutOff({ nowMs, mem }: Context): boolean {
   return nowMs - (mem.silentSinceMs ?? nowMs) > LIMITS.renewMs;
 }
 
-/** Once nothing can write, the lost lease is discarded. */
-function forgetLost(ctx: Context): Ruling | undefined {
+/** Rule F40. Once nothing can write, the lost lease is discarded. */
+export function forgetLostLease(ctx: Context): Ruling | undefined {
   // Backends that outlive their postmaster can still write, so they must be killed first.
   const { lease } = ctx.obs;
   if (lease.kind !== 'lost' || ctx.mayWrite || !surelyWritesNothing(ctx)) return undefined;
@@ -143,10 +145,10 @@ function forgetLost(ctx: Context): Ruling | undefined {
 }
 
 /**
- * A guard may be left armed by an unanswered request or by the previous agent, and would kill a standby needlessly. But
+ * Rule F50. A guard may be left armed by an unanswered request or by the previous agent, and would kill a standby needlessly. But
  * that agent may already have requested a promotion, which only killing the standby can cancel.
  */
-function disarmUnneededGuard(ctx: Context): Ruling | undefined {
+export function disarmUnneededGuard(ctx: Context): Ruling | undefined {
   if (ctx.obs.guard.kind !== 'armed' || ctx.obs.lease.kind !== 'none' || ctx.mayWrite) return undefined;
   const disarm = { kind: 'disarmGuard' } as const;
   const why = 'the guard is armed although PostgreSQL accepts no writes';
@@ -156,17 +158,6 @@ function disarmUnneededGuard(ctx: Context): Ruling | undefined {
   const reason = `${why}; killing PostgreSQL because the previous agent may have requested a promotion`;
   return { why: reason, level: 'WARNING', steps: [{ kind: 'fence', why: reason }, disarm], wakeInMs: LIMITS.paceMs };
 }
-
-export const FENCE_RULES: readonly Rule[] = [
-  { id: 'F10', title: 'resume the lease that the local guard is armed for', match: adopt },
-  { id: 'F20', title: 'wait for etcd under the guard of the previous agent', match: waitForEtcd },
-  LEAD_AGAIN,
-  ISOLATION_RULE,
-  { id: 'F30', title: 'kill a server that may accept writes without the lease', match: fence },
-  { id: 'F35', title: 'end a lease whose leader lock is lost', match: endLeaseWithoutLock },
-  { id: 'F40', title: 'discard a lost lease once nothing can write', match: forgetLost },
-  { id: 'F50', title: 'disarm a guard that is no longer needed', match: disarmUnneededGuard },
-];
 
 /** A primary within its lease deadline whose leader key is gone, while no other member has led since. */
 function keyless(ctx: Context): { readonly held: HeldLease; readonly view: ClusterView } | undefined {
@@ -182,8 +173,8 @@ function isKeptOn(ctx: Context): boolean {
   return verdict.kind === 'renew' && verdict.failsafe?.mayOutliveLease === true;
 }
 
-/** The key expired in failsafe mode, or etcd ended its lease early. If it was deleted by hand, the lease keeper fences instead. */
-function leadAgain(ctx: Context): Ruling | undefined {
+/** Rule F25. The key expired in failsafe mode, or etcd ended its lease early. If it was deleted by hand, the lease keeper fences instead. */
+export function recreateLock(ctx: Context): Ruling | undefined {
   const it = keyless(ctx);
   if (it === undefined) return undefined;
   const { held, view } = it;
@@ -207,13 +198,8 @@ function leadAgain(ctx: Context): Ruling | undefined {
   };
 }
 
-const LEAD_AGAIN: Rule = {
-  id: 'F25',
-  title: 're-create the leader key after etcd has dropped it',
-  match: leadAgain,
-};
-
-function abandonLease(ctx: Context): Ruling | undefined {
+/** Rule F28. */
+export function abandonLease(ctx: Context): Ruling | undefined {
   const { config } = ctx;
   if (isolatedForMs(ctx) < config.retryTimeoutMs) return undefined;
   const problem = HA_ERRORS.leaderIsolated({ seconds: config.retryTimeoutMs / 1000 });
@@ -221,9 +207,3 @@ function abandonLease(ctx: Context): Ruling | undefined {
   const step = { kind: 'abandonLease', problem: RUNTIME_ERRORS.leaseAbandoned({ reason: why }) } as const;
   return { why, level: 'ERROR', problem, steps: [step], wakeInMs: LIMITS.paceMs };
 }
-
-const ISOLATION_RULE: Rule = {
-  id: 'F28',
-  title: 'give up the lease when cut off from etcd and the synchronous standbys',
-  match: abandonLease,
-};

@@ -7,7 +7,7 @@ import type { Step } from '../../../model/plan.ts';
 import { takeOverAgain } from '../../actions/take-over.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 import { isLeaseOutdated, wantedLeaseMs } from '../../questions/lease/lease-length.ts';
 import { unfitOf } from '../../questions/server/unfit.ts';
 
@@ -55,7 +55,8 @@ function whyRefuse(ctx: Context): string | undefined {
   return unfit && `${unfit.why}; switch over first`;
 }
 
-function prepareUpgrade(ctx: Context): Ruling | undefined {
+/** Rule X40. */
+export function prepareUpgrade(ctx: Context): Ruling | undefined {
   const { obs, held, config } = ctx;
   const request = obs.requests.find(({ kind }) => kind === 'upgrade');
   if (request === undefined) return undefined;
@@ -72,21 +73,10 @@ function prepareUpgrade(ctx: Context): Ruling | undefined {
   };
 }
 
-function resizeLease(ctx: Context): Ruling | undefined {
+/** Rule P07. */
+export function resizeLease(ctx: Context): Ruling | undefined {
   const view = isLeaseOutdated(ctx) ? stableView(ctx) : undefined;
   if (view === undefined || whyBusy(ctx) !== undefined) return undefined;
   const ttlMs = wantedLeaseMs(ctx);
   return { why: `moving the leader lock to a lease of ${ttlMs / 1000} s`, steps: [moveKey(ctx, view, ttlMs)] };
 }
-
-export const MAKE_WAY: Rule = {
-  id: 'X40',
-  title: 'extend the lease and exit for an agent upgrade',
-  match: prepareUpgrade,
-};
-
-export const RESIZE_LEASE: Rule = {
-  id: 'P07',
-  title: 'move the leader lock to the lease that the configuration calls for',
-  match: resizeLease,
-};

@@ -3,7 +3,7 @@ import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { releaseStep } from '../../actions/release.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { type Ruling, startJob } from '../../context/ruling.ts';
 import { isWatchdogIdle, watchdogLacks, watchdogTimeoutNow } from '../../questions/lease/watchdog.ts';
 import { mayBecomePrimary } from '../../questions/server/writes-nothing.ts';
 
@@ -19,7 +19,8 @@ function isQuiet({ obs, held, mayWrite }: Context): boolean {
   return held === undefined && !mayBecomePrimary(obs) && (isStandby || isGone);
 }
 
-function disarm(ctx: Context): Ruling | undefined {
+/** Rule W10. */
+export function disarm(ctx: Context): Ruling | undefined {
   if (ctx.obs.watchdog.kind !== 'armed' || (isWanted(ctx) && !isQuiet(ctx))) return undefined;
   const why = isWanted(ctx) ? 'PostgreSQL accepts no writes' : 'it is not needed in this mode';
   return {
@@ -29,7 +30,8 @@ function disarm(ctx: Context): Ruling | undefined {
   };
 }
 
-function arm(ctx: Context): Ruling | undefined {
+/** Rule W20. */
+export function arm(ctx: Context): Ruling | undefined {
   const { watchdog } = ctx.obs;
   const timeout = watchdogTimeoutNow(ctx);
   if (ctx.held === undefined || !isWanted(ctx) || timeout.kind === 'unfit' || watchdog.kind === 'unusable')
@@ -42,7 +44,8 @@ function arm(ctx: Context): Ruling | undefined {
   };
 }
 
-function giveUp(ctx: Context): Ruling | undefined {
+/** Rule W30. */
+export function giveUpLeadership(ctx: Context): Ruling | undefined {
   const { held, obs } = ctx;
   const lack = watchdogLacks(ctx);
   if (held === undefined || lack === undefined || obs.job !== undefined) return undefined;
@@ -70,14 +73,3 @@ function giveUp(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.paceMs,
   };
 }
-
-/** Runs before the maintenance mode rules: a watchdog that gets no keepalives would reset the host. */
-export const WATCHDOG_REST_RULES: readonly Rule[] = [
-  { id: 'W10', title: 'disarm the watchdog when it is not needed', match: disarm },
-];
-
-/** Runs before any rule that makes this member a primary. */
-export const WATCHDOG_RULES: readonly Rule[] = [
-  { id: 'W20', title: 'arm the watchdog', match: arm },
-  { id: 'W30', title: 'give up leadership if a required watchdog cannot be used', match: giveUp },
-];

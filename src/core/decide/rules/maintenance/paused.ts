@@ -11,7 +11,7 @@ import { releaseStep } from '../../actions/release.ts';
 import { syncOfPrimary, takeOverOf } from '../../actions/take-over.ts';
 import { type Context, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 import { UNKNOWN_MAP } from '../../questions/lease/failsafe.ts';
 import { adoptedLeaseMs } from '../../questions/lease/lease-length.ts';
 import { isSystemId, localSystemId } from '../../questions/server/system-id.ts';
@@ -60,8 +60,8 @@ function markSteps(ctx: Context, view: ClusterView): readonly Step[] {
   ];
 }
 
-/** The marker is written before the guard is disarmed, so that other members know that this primary is not fenced. */
-function standDown(ctx: Context): Ruling | undefined {
+/** Rule Y10. The marker is written before the guard is disarmed, so that other members know that this primary is not fenced. */
+export function disarmGuard(ctx: Context): Ruling | undefined {
   const { held, view, obs } = ctx;
   if (!ctx.paused || view === undefined || held === undefined) return undefined;
   // An unanswered request to arm may have reached the guard late. A standby leader needed no marker until an operator promoted it.
@@ -83,7 +83,8 @@ function standDown(ctx: Context): Ruling | undefined {
   };
 }
 
-function askedToLeave(ctx: Context): Ruling | undefined {
+/** Rule Y15. */
+export function exitAgent(ctx: Context): Ruling | undefined {
   if (!ctx.paused || !ctx.obs.requests.some((request) => request.kind === 'shutdown')) return undefined;
   const why = 'shutting down the agent without stopping PostgreSQL or releasing the leader lock';
   const { job } = ctx.obs;
@@ -104,7 +105,8 @@ function isForeign(ctx: Context, view: ClusterView): boolean {
   return isSystemId(theirs) && localSystemId(ctx) !== theirs;
 }
 
-function warnForeign(ctx: Context): Ruling | undefined {
+/** Rule Y20. */
+export function reportForeignData(ctx: Context): Ruling | undefined {
   if (!ctx.paused || ctx.view === undefined || localSystemId(ctx) === undefined || !isForeign(ctx, ctx.view))
     return undefined;
   const problem = HA_ERRORS.foreignDataInPause({
@@ -115,8 +117,8 @@ function warnForeign(ctx: Context): Ruling | undefined {
   return { ...failing(problem), steps: [releaseStep(ctx, ctx.held.term, undefined)], wakeInMs: LIMITS.paceMs };
 }
 
-/** The previous agent's guard stays armed until the marker exists. If a later term has begun, the guard keeps its deadline. */
-function disarmPreviousGuard(ctx: Context): Ruling | undefined {
+/** Rule Y30. The previous agent's guard stays armed until the marker exists. If a later term has begun, the guard keeps its deadline. */
+export function disarmPreviousGuard(ctx: Context): Ruling | undefined {
   const view = primaryWithoutLease(ctx);
   if (view === undefined || ctx.obs.guard.kind !== 'armed' || view.term.value?.name !== ctx.me) return undefined;
   if (ctx.leader !== undefined) return undefined;
@@ -126,8 +128,8 @@ function disarmPreviousGuard(ctx: Context): Ruling | undefined {
   ]);
 }
 
-/** Every unguarded primary gets a maintenance marker, whether or not it is the leader. */
-function markSelf(ctx: Context): Ruling | undefined {
+/** Rule Y35. Every unguarded primary gets a maintenance marker, whether or not it is the leader. */
+export function writeMarker(ctx: Context): Ruling | undefined {
   const view = primaryWithoutLease(ctx);
   if (view === undefined || ctx.primary === undefined || ctx.obs.guard.kind === 'armed') return undefined;
   const steps = markSteps(ctx, view);
@@ -135,7 +137,8 @@ function markSelf(ctx: Context): Ruling | undefined {
   return withSteps('PostgreSQL is running as an unguarded primary; writing the maintenance marker', steps);
 }
 
-function adopt(ctx: Context): Ruling | undefined {
+/** Rule Y40. */
+export function resumeLease(ctx: Context): Ruling | undefined {
   const { leader } = ctx;
   if (primaryWithoutLease(ctx) === undefined || leader?.name !== ctx.me || leader.leaseId === undefined)
     return undefined;
@@ -179,8 +182,8 @@ function isMarked({ unguarded }: ClusterView, name: string): boolean {
   return unguarded.some((mark) => mark.name === name);
 }
 
-/** The server has remained a primary, or an operator promoted it. No other member is known to have its recent commits. */
-function takeKey(ctx: Context): Ruling | undefined {
+/** Rule Y45. The server has remained a primary, or an operator promoted it. No other member is known to have its recent commits. */
+export function acquireLock(ctx: Context): Ruling | undefined {
   const view = primaryWithoutLease(ctx);
   if (view === undefined || ctx.primary === undefined || ctx.leader !== undefined) return undefined;
   if (ctx.obs.guard.kind === 'armed') return undefined;
@@ -202,7 +205,8 @@ function takeKey(ctx: Context): Ruling | undefined {
   };
 }
 
-function stayPrimary(ctx: Context): Ruling | undefined {
+/** Rule Y50. */
+export function stayPrimary(ctx: Context): Ruling | undefined {
   const { lease, guard } = ctx.obs;
   if (!ctx.paused || !ctx.mayWrite || lease.kind === 'lost' || guard.kind === 'armed' || isStillLeader(ctx))
     return undefined;
@@ -228,40 +232,28 @@ function parallelNotice(ctx: Context, leader: string, problem: Problem): Pick<Ru
   };
 }
 
-/** In maintenance mode, losing the leader lock does not cancel a promotion or a restart. */
-function awaitJob(ctx: Context): Ruling | undefined {
+/** Rule Y25. In maintenance mode, losing the leader lock does not cancel a promotion or a restart. */
+export function awaitJob(ctx: Context): Ruling | undefined {
   const { job } = ctx.obs;
   if (!ctx.paused || job === undefined || ctx.held !== undefined || !jobHas(job.job, 'needsLease')) return undefined;
   return idle(JOB_KINDS[job.job.kind].activity);
 }
 
-/** A primary may run without the leader lock for a long time in maintenance mode, so a restart request is answered here. */
-function reportRestart(ctx: Context): Ruling | undefined {
+/** Rule Y28. A primary may run without the leader lock for a long time in maintenance mode, so a restart request is answered here. */
+export function reportRestart(ctx: Context): Ruling | undefined {
   return ctx.paused && primaryWithoutLease(ctx) !== undefined ? restartOutcome(ctx) : undefined;
 }
 
-/** These run before the fencing rules, and handle every server that may accept writes in maintenance mode. */
-export const PAUSED_PRIMARY_RULES: readonly Rule[] = [
-  { id: 'Y10', title: 'write the maintenance marker and disarm the guard', match: standDown },
-  { id: 'Y15', title: 'shut down the agent and leave PostgreSQL running', match: askedToLeave },
-  { id: 'Y20', title: "report another cluster's data and release the leader lock", match: warnForeign },
-  { id: 'Y25', title: 'let a promotion or a start finish', match: awaitJob },
-  { id: 'Y28', title: 'report the outcome of a restart without the leader lock', match: reportRestart },
-  { id: 'Y30', title: 'disarm the guard of the previous agent', match: disarmPreviousGuard },
-  { id: 'Y35', title: 'write the maintenance marker for an unguarded primary', match: markSelf },
-  { id: 'Y40', title: 'resume the lease of the previous agent', match: adopt },
-  { id: 'Y45', title: 'acquire the free leader lock for a running primary', match: takeKey },
-  { id: 'Y50', title: 'continue as primary without the leader lock', match: stayPrimary },
-];
-
-function notePause(ctx: Context): Ruling | undefined {
+/** Rule Y60. */
+export function notePause(ctx: Context): Ruling | undefined {
   if (!ctx.paused || ctx.view === undefined || !lacksNote(ctx)) return undefined;
   return withSteps('maintenance mode is on; recording it in the state directory', [
     { kind: 'notePause', paused: true },
   ]);
 }
 
-function silent(ctx: Context): Ruling | undefined {
+/** Rule Y55. */
+export function waitForEtcd(ctx: Context): Ruling | undefined {
   if (!ctx.paused || ctx.view !== undefined) return undefined;
   return { ...idle('etcd is unreachable'), level: 'WARNING' };
 }
@@ -273,7 +265,8 @@ function isLeftAlone({ paused, mem, obs }: Context): boolean {
   return paused && obs.postgres.postmaster === undefined && !isOurs && !isAsked;
 }
 
-function release(ctx: Context): Ruling | undefined {
+/** Rule Y65. */
+export function releaseStopped(ctx: Context): Ruling | undefined {
   if (!isLeftAlone(ctx) || ctx.view === undefined) return undefined;
   const term = ctx.held?.term ?? (ctx.leader?.name === ctx.me ? ctx.leader.term : undefined);
   if (term === undefined) return undefined;
@@ -290,8 +283,8 @@ function release(ctx: Context): Ruling | undefined {
   };
 }
 
-/** The server was a primary in this term and is a standby now, so an operator demoted it. */
-function releaseStandby(ctx: Context): Ruling | undefined {
+/** Rule Y70. The server was a primary in this term and is a standby now, so an operator demoted it. */
+export function releaseDemoted(ctx: Context): Ruling | undefined {
   const { held } = ctx;
   if (!ctx.paused || held === undefined || ctx.standby === undefined || ctx.mem.servingTerm !== held.term)
     return undefined;
@@ -304,7 +297,8 @@ function releaseStandby(ctx: Context): Ruling | undefined {
   };
 }
 
-function leaveDown(ctx: Context): Ruling | undefined {
+/** Rule Y75. */
+export function leaveDown(ctx: Context): Ruling | undefined {
   if (!isLeftAlone(ctx)) return undefined;
   const { kind } = ctx.obs.postgres.data;
   return idle(
@@ -314,18 +308,9 @@ function leaveDown(ctx: Context): Ruling | undefined {
   );
 }
 
-function standBy(ctx: Context): Ruling | undefined {
+/** Rule Y80. */
+export function holdNoElection(ctx: Context): Ruling | undefined {
   if (!ctx.paused || ctx.standby === undefined || ctx.leader !== undefined || ctx.held !== undefined) return undefined;
   if (ctx.view !== undefined && namedInPause(ctx.view) !== undefined) return undefined;
   return idle('the cluster has no leader; a replica is promoted only by a manual failover');
 }
-
-/** These run after the rules for running jobs, and leave a server that accepts no writes unchanged. */
-export const PAUSED_REST_RULES: readonly Rule[] = [
-  { id: 'Y55', title: 'do nothing while etcd is unreachable', match: silent },
-  { id: 'Y60', title: 'record maintenance mode in the state directory', match: notePause },
-  { id: 'Y65', title: 'release the leader lock of a stopped primary', match: release },
-  { id: 'Y70', title: 'release the leader lock of a primary that was demoted by hand', match: releaseStandby },
-  { id: 'Y75', title: 'do not start or bootstrap PostgreSQL', match: leaveDown },
-  { id: 'Y80', title: 'hold no election without a requested candidate', match: standBy },
-];

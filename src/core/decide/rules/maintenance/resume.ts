@@ -5,7 +5,7 @@ import type { Step } from '../../../model/plan.ts';
 import { syncOfPrimary, takeOverOf } from '../../actions/take-over.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 import { isStandbyClusterTerm } from '../../context/standby-cluster.ts';
 import { UNKNOWN_MAP } from '../../questions/lease/failsafe.ts';
 import { adoptedLeaseMs } from '../../questions/lease/lease-length.ts';
@@ -24,8 +24,8 @@ function clearing({ view }: Context, { name, revision }: UnguardedMark): Step {
   return { kind: 'clearUnguarded', name, revision, configRevision: view?.config.revision ?? 0 };
 }
 
-/** The marker says that this member may accept writes, and it no longer can. */
-function clearIdle(ctx: Context): Ruling | undefined {
+/** Rule Y05. The marker says that this member may accept writes, and it no longer can. */
+export function clearIdleMarker(ctx: Context): Ruling | undefined {
   const mark = markOfData(ctx);
   if (mark === undefined || !surelyWritesNothing(ctx)) return undefined;
   if (ctx.held?.unguarded === true && (ctx.paused || ctx.config.standbyCluster === undefined)) return undefined;
@@ -36,7 +36,8 @@ function clearIdle(ctx: Context): Ruling | undefined {
   };
 }
 
-function armAgain(ctx: Context): Ruling | undefined {
+/** Rule Y85. */
+export function armGuardAgain(ctx: Context): Ruling | undefined {
   if (ctx.paused || ctx.held?.unguarded !== true) return undefined;
   // A standby leader needs no guard, because it is promoted only in a new term.
   const isStandbyTerm = isStandbyClusterTerm(ctx);
@@ -49,7 +50,8 @@ function armAgain(ctx: Context): Ruling | undefined {
   };
 }
 
-function clearGuarded(ctx: Context): Ruling | undefined {
+/** Rule Y86. */
+export function clearGuardedMarker(ctx: Context): Ruling | undefined {
   const [{ guard }, mark] = [ctx.obs, markOfData(ctx)];
   if (ctx.paused || mark === undefined || ctx.held === undefined || ctx.held.unguarded) return undefined;
   if (guard.kind !== 'armed' || guard.term !== ctx.held.term) return undefined;
@@ -73,7 +75,8 @@ function returning(ctx: Context): boolean {
   return obs.lease.kind === 'none' && obs.guard.kind !== 'armed' && view.term.value?.name === ctx.me;
 }
 
-function adoptAgain(ctx: Context): Ruling | undefined {
+/** Rule Y87. */
+export function resumeLease(ctx: Context): Ruling | undefined {
   const { leader } = ctx;
   if (!returning(ctx) || leader?.name !== ctx.me || leader.leaseId === undefined) return undefined;
   const { term, leaseId } = leader;
@@ -86,7 +89,8 @@ function adoptAgain(ctx: Context): Ruling | undefined {
   };
 }
 
-function takeAgain(ctx: Context): Ruling | undefined {
+/** Rule Y88. */
+export function acquireLockAgain(ctx: Context): Ruling | undefined {
   const { view } = ctx;
   if (!returning(ctx) || view === undefined || ctx.leader !== undefined) return undefined;
   const theirs = view.initialize.value;
@@ -100,8 +104,8 @@ function takeAgain(ctx: Context): Ruling | undefined {
   };
 }
 
-/** The marker existed when etcd was last reachable, and only this member deletes it. */
-function waitForEtcd(ctx: Context): Ruling | undefined {
+/** Rule Y89. The marker existed when etcd was last reachable, and only this member deletes it. */
+export function waitForEtcd(ctx: Context): Ruling | undefined {
   const { lease, guard, postgres } = ctx.obs;
   if (ctx.paused || ctx.view !== undefined || !ctx.mayWrite || !postgres.pauseNoted) return undefined;
   if (lease.kind !== 'none' || guard.kind === 'armed') return undefined;
@@ -112,18 +116,8 @@ function waitForEtcd(ctx: Context): Ruling | undefined {
   };
 }
 
-/** These run before the fencing rules, in and out of maintenance mode. */
-export const RESUME_RULES: readonly Rule[] = [
-  { id: 'Y05', title: 'clear the maintenance marker when nothing can write', match: clearIdle },
-  { id: 'Y85', title: 'arm the guard when maintenance mode ends', match: armAgain },
-  { id: 'Y86', title: 'clear the maintenance marker once the guard is armed', match: clearGuarded },
-  { id: 'Y87', title: 'resume the lease when maintenance mode ends', match: adoptAgain },
-  { id: 'Y88', title: 'acquire the leader lock again when maintenance mode ends', match: takeAgain },
-  { id: 'Y89', title: 'wait for etcd when maintenance mode ends', match: waitForEtcd },
-];
-
-/** The pause file stays while this primary is unguarded, for an agent that starts while etcd is unreachable. */
-function forgetPause(ctx: Context): Ruling | undefined {
+/** Rule Y95. The pause file stays while this primary is unguarded, for an agent that starts while etcd is unreachable. */
+export function forgetPause(ctx: Context): Ruling | undefined {
   if (ctx.paused || ctx.view === undefined || !ctx.obs.postgres.pauseNoted || markOfData(ctx) !== undefined)
     return undefined;
   // A failing disk must not block all other work.
@@ -134,7 +128,3 @@ function forgetPause(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.paceMs,
   };
 }
-
-export const FORGET_PAUSE_RULES: readonly Rule[] = [
-  { id: 'Y95', title: 'remove the record of maintenance mode', match: forgetPause },
-];

@@ -1,21 +1,21 @@
 // The steps of a switchover that can run while clients are still served, so that they add no downtime.
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { type Ruling, startJob } from '../../context/ruling.ts';
 import { awaitedReplay, readyToStop } from '../../questions/switchover/ready-to-stop.ts';
 
-/** Ranks below the leader's routine work, which must continue during the wait. */
-function awaitReplay(ctx: Context): Ruling | undefined {
+/** Rule S36. Ranks below the leader's routine work, which must continue during the wait. */
+export function awaitReplay(ctx: Context): Ruling | undefined {
   const awaited = awaitedReplay(ctx);
   return awaited && { why: `switchover: waiting before stopping PostgreSQL: ${awaited.why}`, wakeInMs: LIMITS.paceMs };
 }
 
 /**
- * Writes the candidate into the request. That member then prepares and acquires the lock without waiting, and the
+ * Rule S37. Writes the candidate into the request. That member then prepares and acquires the lock without waiting, and the
  * others do not compete. The scheduled time is kept, so that an operator can still cancel the switchover while
  * PostgreSQL is running.
  */
-function nameCandidate(ctx: Context): Ruling | undefined {
+export function nameCandidate(ctx: Context): Ruling | undefined {
   const it = readyToStop(ctx);
   if (it === undefined || it.request.candidate === it.name) return undefined;
   const { revision, name, request } = it;
@@ -27,8 +27,8 @@ function nameCandidate(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A checkpoint now shortens the shutdown checkpoint, during which no client is served. */
-function checkpointFirst(ctx: Context): Ruling | undefined {
+/** Rule S38. A checkpoint now shortens the shutdown checkpoint, during which no client is served. */
+export function checkpointFirst(ctx: Context): Ruling | undefined {
   const it = readyToStop(ctx);
   if (it === undefined || ctx.mem.checkpointedFor?.revision === it.revision) return undefined;
   const { job } = ctx.obs;
@@ -41,9 +41,3 @@ function checkpointFirst(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.paceMs,
   };
 }
-
-export const BEFORE_STOP_RULES: readonly Rule[] = [
-  { id: 'S36', title: 'wait for the switchover candidate to replay its WAL', match: awaitReplay },
-  { id: 'S37', title: 'record the switchover candidate before stopping PostgreSQL', match: nameCandidate },
-  { id: 'S38', title: 'run a checkpoint before stopping PostgreSQL', match: checkpointFirst },
-];

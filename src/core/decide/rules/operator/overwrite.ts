@@ -5,7 +5,7 @@ import { leaveSyncForRepair } from '../../actions/leave-sync.ts';
 import { plannedStop } from '../../actions/planned-stop.ts';
 import { type Context, leaderServes } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 import { isVoter } from '../../questions/members/sync-standbys.ts';
 
 const WHY = 'a restore is overwriting the data of this member';
@@ -19,8 +19,8 @@ function isFree(ctx: Context): boolean {
   return isWanted(ctx) && !(isVoter(ctx) && ctx.obs.postgres.data.kind === 'cluster');
 }
 
-/** These jobs can take hours, and their result would be deleted. */
-function cancelRepair(ctx: Context): Ruling | undefined {
+/** Rule Q02. These jobs can take hours, and their result would be deleted. */
+export function cancelRepair(ctx: Context): Ruling | undefined {
   const { job } = ctx.obs;
   if (job === undefined || job.cancelled || !isFree(ctx)) return undefined;
   if (!['clone', 'rewind', 'startStandby'].includes(job.job.kind)) return undefined;
@@ -28,11 +28,13 @@ function cancelRepair(ctx: Context): Ruling | undefined {
   return { why: `${WHY}; cancelling the running job`, steps, wakeInMs: LIMITS.paceMs };
 }
 
-function leaveSync(ctx: Context): Ruling | undefined {
+/** Rule Q04. */
+export function leaveSync(ctx: Context): Ruling | undefined {
   return isWanted(ctx) && isVoter(ctx) && leaderServes(ctx) ? leaveSyncForRepair(ctx, WHY) : undefined;
 }
 
-function stop(ctx: Context): Ruling | undefined {
+/** Rule Q06. */
+export function stopServer(ctx: Context): Ruling | undefined {
   if (!isFree(ctx) || ctx.obs.postgres.postmaster === undefined) return undefined;
   const step =
     ctx.obs.job === undefined
@@ -41,16 +43,10 @@ function stop(ctx: Context): Ruling | undefined {
   return { why: `${WHY}; stopping PostgreSQL`, steps: [step], wakeInMs: LIMITS.paceMs };
 }
 
-function stayDown(ctx: Context): Ruling | undefined {
+/** Rule Q08. */
+export function stayDown(ctx: Context): Ruling | undefined {
   if (!isFree(ctx)) return undefined;
   const problem = HA_ERRORS.stoppedForOverwrite();
   const memory = { healing: undefined, reclone: undefined, recorded: undefined, asideRefused: undefined };
   return { why: problem.message, problem, memory, wakeInMs: LIMITS.primaryQuietMs };
 }
-
-export const OVERWRITE_RULES: readonly Rule[] = [
-  { id: 'Q02', title: 'cancel the repair of data that a restore will overwrite', match: cancelRepair },
-  { id: 'Q04', title: 'leave /sync before a restore overwrites the data', match: leaveSync },
-  { id: 'Q06', title: 'stop PostgreSQL before a restore overwrites the data', match: stop },
-  { id: 'Q08', title: 'do not start or clone PostgreSQL while a restore overwrites the data', match: stayDown },
-];

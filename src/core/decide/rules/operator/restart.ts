@@ -11,7 +11,7 @@ import { releaseStep } from '../../actions/release.ts';
 import { settingsGiven, settingsWith, syncNamesOfTerm } from '../../actions/settings.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asDebug, asError, type EventDraft, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { asDebug, asError, type EventDraft, type Ruling, startJob } from '../../context/ruling.ts';
 import { leadsStandby, remoteText } from '../../context/standby-cluster.ts';
 import { suspected } from '../../questions/election/suspicion.ts';
 import { betterOff } from '../../questions/members/could-lead.ts';
@@ -19,7 +19,6 @@ import { leaderToStartWith } from '../../questions/replica/whom-to-follow.ts';
 import { failingSessions, missingVolume, needsRestart } from '../../questions/server/own-fitness.ts';
 import { awaitsSettings, requestedRestart, type RestartRequest } from '../../questions/server/restart-request.ts';
 import { rejectedAgent } from '../../questions/server/unfit.ts';
-import { stopForElection } from '../server/blocked-election.ts';
 
 function roleNow(ctx: Context): RestartWish['role'] {
   if (ctx.primary !== undefined) return 'primary';
@@ -46,7 +45,13 @@ function settingsDelayMs({ mem: { settingsTest: test }, nowMs }: Context, lateMs
   return Math.max(0, untilMs - Math.max(test.sinceMs, nowMs - lateMs));
 }
 
-function schedule(ctx: Context): Ruling | undefined {
+/** Rule T10. */
+export function reportOutcome(ctx: Context): Ruling | undefined {
+  return restartOutcome(ctx);
+}
+
+/** Rule T20. */
+export function schedule(ctx: Context): Ruling | undefined {
   const request = ctx.obs.requests.find(({ kind }) => kind === 'scheduleRestart');
   if (request?.kind !== 'scheduleRestart') return undefined;
   if (ctx.config.paused) return answer(request.id, false, "Can't schedule restart in the paused state");
@@ -57,7 +62,8 @@ function schedule(ctx: Context): Ruling | undefined {
   return answer(request.id, true, 'Restart scheduled', { scheduledRestart });
 }
 
-function unschedule(ctx: Context): Ruling | undefined {
+/** Rule T30. */
+export function unschedule(ctx: Context): Ruling | undefined {
   const request = ctx.obs.requests.find(({ kind }) => kind === 'cancelRestart');
   if (request === undefined) return undefined;
   return ctx.mem.scheduledRestart === undefined
@@ -78,7 +84,8 @@ function objection(ctx: Context, request: RestartRequest): string | undefined {
   return postgres.postmaster !== undefined && postgres.starting ? 'postgres is still starting' : undefined;
 }
 
-function refuse(ctx: Context): Ruling | undefined {
+/** Rule T40. */
+export function refuseRestart(ctx: Context): Ruling | undefined {
   for (const request of ctx.obs.requests) {
     // The request that started the running restart is answered when it ends.
     if (request.kind !== 'restart' || request.id === ctx.mem.restart?.requestId) continue;
@@ -148,7 +155,8 @@ function begin(ctx: Context, wish: RestartWish, requestId: number | undefined): 
   };
 }
 
-function restartNow(ctx: Context): Ruling | undefined {
+/** Rule T50. */
+export function restartNow(ctx: Context): Ruling | undefined {
   const request = requestedRestart(ctx);
   if (request === undefined || ctx.mem.restart !== undefined || awaitsSettings(ctx, request.wish)) return undefined;
   return begin(ctx, request.wish, request.id);
@@ -171,7 +179,8 @@ function isStale(ctx: Context, lateMs: number): boolean {
   );
 }
 
-function restartWhenDue(ctx: Context): Ruling | undefined {
+/** Rule T60. */
+export function restartWhenDue(ctx: Context): Ruling | undefined {
   const planned = ctx.mem.scheduledRestart;
   const sql = ctx.primary ?? ctx.standby;
   if (planned === undefined || sql === undefined || ctx.mem.restart !== undefined) return undefined;
@@ -196,8 +205,8 @@ const GATE_RESTARTS = {
   startWorkers: 'restarting PostgreSQL to allow subscriptions and scheduled jobs again',
 };
 
-/** Stops or starts the subscriptions and schedulers, which must not write before the indexes are rebuilt. */
-function restartForGate(ctx: Context): Ruling | undefined {
+/** Rule T67. Stops or starts the subscriptions and schedulers, which must not write before the indexes are rebuilt. */
+export function restartForGate(ctx: Context): Ruling | undefined {
   const { obs, mem, nowMs } = ctx;
   const step = obs.postgres.fitness?.gate;
   if (step === undefined || step === 'check' || (ctx.primary ?? ctx.standby) === undefined) return undefined;
@@ -209,7 +218,8 @@ function restartForGate(ctx: Context): Ruling | undefined {
   return { ...ruling, why: text, memory, events: [{ kind: 'restart.started', text }] };
 }
 
-function restartFailing(ctx: Context): Ruling | undefined {
+/** Rule T65. */
+export function restartFailing(ctx: Context): Ruling | undefined {
   const ruling = needsRestart(ctx) ? beginUnasked(ctx) : undefined;
   if (ruling?.memory?.restart === undefined) return ruling;
   const problem = REPLICATION_ERRORS.sharedMemoryLost({ detail: failingSessions(ctx) ?? '' });
@@ -221,8 +231,8 @@ function restartFailing(ctx: Context): Ruling | undefined {
   };
 }
 
-/** The leader's restart timed out. A member that can serve now is preferred to one that may recover later. */
-function giveUp(ctx: Context): Ruling | undefined {
+/** Rule T70. The leader's restart timed out. A member that can serve now is preferred to one that may recover later. */
+export function releaseAfterFailure(ctx: Context): Ruling | undefined {
   const { held, mem, obs } = ctx;
   if (held === undefined || ctx.primary !== undefined || mem.restartFailedTerm !== held.term) return undefined;
   if (obs.job !== undefined || ctx.paused) return undefined;
@@ -246,23 +256,3 @@ function giveUp(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.paceMs,
   };
 }
-
-/** These rules run before J20, so that requests are answered while a job is running. */
-export const RESTART_REQUEST_RULES: readonly Rule[] = [
-  { id: 'T10', title: 'report the result of a restart', match: restartOutcome },
-  { id: 'T20', title: 'schedule a restart', match: schedule },
-  { id: 'T30', title: 'cancel a scheduled restart', match: unschedule },
-  { id: 'T40', title: 'refuse a restart that is not possible', match: refuse },
-];
-
-export const RESTART_RULES: readonly Rule[] = [
-  { id: 'T50', title: 'restart PostgreSQL on request', match: restartNow },
-  { id: 'T60', title: 'restart PostgreSQL as scheduled', match: restartWhenDue },
-  {
-    id: 'T65',
-    title: 'restart a server that has lost its shared memory, or a standby whose full lock table blocks the election',
-    match: (ctx) => restartFailing(ctx) ?? stopForElection(ctx),
-  },
-  { id: 'T67', title: 'stop or start background writers around a rebuild of the indexes', match: restartForGate },
-  { id: 'T70', title: 'release the leader lock after a failed restart', match: giveUp },
-];

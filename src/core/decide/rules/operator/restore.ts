@@ -17,7 +17,7 @@ import { takeOverOf } from '../../actions/take-over.ts';
 import { setAsideStep } from '../../actions/unrewindable.ts';
 import { type Context, controlOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asWarning, type Rule, type Ruling } from '../../context/ruling.ts';
+import { asWarning, type Ruling } from '../../context/ruling.ts';
 import { boundMs } from '../../questions/election/grants.ts';
 import { vacant } from '../../questions/election/vacant.ts';
 import { localSystemId } from '../../questions/server/system-id.ts';
@@ -29,8 +29,8 @@ function causeOf({ member, kind }: RestoreRun): string {
     : `${member} is stopping the cluster for its ${kind}`;
 }
 
-/** Replicas stop after the leader, so that they receive all of its WAL in case the restore is undone. */
-function stop(ctx: Context): Ruling | undefined {
+/** Rule Q10. Replicas stop after the leader, so that they receive all of its WAL in case the restore is undone. */
+export function stopServer(ctx: Context): Ruling | undefined {
   const run = stoppingFor(ctx);
   if (run === undefined || ctx.obs.postgres.postmaster === undefined) return undefined;
   if (ctx.leader !== undefined && ctx.leader.name !== ctx.me) return undefined;
@@ -46,7 +46,8 @@ function stop(ctx: Context): Ruling | undefined {
   return { why: `${why}; stopping PostgreSQL`, steps, wakeInMs: LIMITS.paceMs };
 }
 
-function release(ctx: Context): Ruling | undefined {
+/** Rule Q20. */
+export function releaseLock(ctx: Context): Ruling | undefined {
   const run = stoppingFor(ctx);
   const term = ctx.held?.term ?? (ctx.leader?.name === ctx.me ? ctx.leader.term : undefined);
   if (run === undefined || term === undefined || !surelyWritesNothing(ctx)) return undefined;
@@ -61,8 +62,8 @@ function release(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A leader that cannot reach etcd does not see the request. It stops when this member's last grant expires. */
-function outlastGrant(ctx: Context): Ruling | undefined {
+/** Rule Q25. A leader that cannot reach etcd does not see the request. It stops when this member's last grant expires. */
+export function outlastGrant(ctx: Context): Ruling | undefined {
   const run = stoppingFor(ctx);
   if (run?.phase !== 'stopping' || boundMs(ctx) === 0) return undefined;
   // Clients are waiting, and no other leader can have outlasted this member's own term.
@@ -73,15 +74,16 @@ function outlastGrant(ctx: Context): Ruling | undefined {
   };
 }
 
-function stayDown(ctx: Context): Ruling | undefined {
+/** Rule Q30. */
+export function stayDown(ctx: Context): Ruling | undefined {
   const run = stoppingFor(ctx);
   if (run === undefined) return undefined;
   const problem = stoppedProblem(run);
   return { why: problem.message, problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-/** The hold is on the member's disk, so it also applies while the outcome of the upgrade is unknown. */
-function obeyHold({ obs, view }: Context): Ruling | undefined {
+/** Rule Q35. The hold is on the member's disk, so it also applies while the outcome of the upgrade is unknown. */
+export function obeyHold({ obs, view }: Context): Ruling | undefined {
   const { data } = obs.postgres;
   if (data.kind !== 'unreadable' || data.hold === undefined) return undefined;
   const problem = data.hold === 'kept' ? HA_ERRORS.keptForUndo() : HA_ERRORS.heldForUpgrade();
@@ -102,8 +104,8 @@ function runToStart({ view, obs, leader, paused }: Context): RestoreRun | undefi
   return run?.phase === 'starting' && !paused && leader === undefined && obs.lease.kind === 'none' ? run : undefined;
 }
 
-/** Only this member has the restored data, so no election is needed. Rule D10 then starts it on its own timeline. */
-function takeKey(ctx: Context): Ruling | undefined {
+/** Rule Q40. Only this member has the restored data, so no election is needed. Rule D10 then starts it on its own timeline. */
+export function acquireLock(ctx: Context): Ruling | undefined {
   const { view } = ctx;
   const control = controlOf(ctx);
   const run = runToStart(ctx);
@@ -129,8 +131,8 @@ function takeKey(ctx: Context): Ruling | undefined {
   };
 }
 
-/** The cluster was restored from another cluster's backup, so this member's data cannot be rewound. */
-function replaceData(ctx: Context): Ruling | undefined {
+/** Rule Q50. The cluster was restored from another cluster's backup, so this member's data cannot be rewound. */
+export function replaceData(ctx: Context): Ruling | undefined {
   const replaced = formerSystemIds(ctx.view && lastRestore(ctx.view));
   if (!replaced.some((id) => id === localSystemId(ctx)) || ctx.paused) return undefined;
   const why = 'the cluster has changed its major version, or was restored from the backup of another cluster';
@@ -152,21 +154,10 @@ function replaceData(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Even a manual failover is refused, because it would bring back the discarded transactions and lose all later ones. */
-function neverLead(ctx: Context): Ruling | undefined {
+/** Rule V37. Even a manual failover is refused, because it would bring back the discarded transactions and lose all later ones. */
+export function stayReplica(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || !predatesRestore(it.view, it.standby.timeline)) return undefined;
   const values = { timeline: it.standby.timeline, restored: lastRestore(it.view)?.timeline ?? 0 };
   return { ...asWarning(HA_ERRORS.dataPredatesRestore(values)), wakeInMs: LIMITS.primaryQuietMs };
 }
-
-export const RESTORE_RULES: readonly Rule[] = [
-  { id: 'Q10', title: 'stop PostgreSQL for a restore', match: stop },
-  { id: 'Q20', title: 'release the leader lock for a restore', match: release },
-  { id: 'Q25', title: 'wait for a failsafe grant to expire before a restore', match: outlastGrant },
-  { id: 'Q30', title: 'do not start PostgreSQL or hold an election during a restore', match: stayDown },
-  { id: 'Q35', title: 'leave the data directory alone while a major upgrade holds it', match: obeyHold },
-  { id: 'Q40', title: 'acquire the leader lock with the restored data', match: takeKey },
-  { id: 'Q50', title: "move aside data that another cluster's backup has replaced", match: replaceData },
-  { id: 'V37', title: 'stay a replica: the data predates a restore', match: neverLead },
-];

@@ -4,13 +4,14 @@ import { awaitedVoters, plannedStop } from '../../actions/planned-stop.ts';
 import { releaseStep } from '../../actions/release.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 
 function asked(ctx: Context): boolean {
   return ctx.obs.requests.some((request) => request.kind === 'shutdown');
 }
 
-function busy(ctx: Context): Ruling | undefined {
+/** Rule X10. */
+export function cancelJob(ctx: Context): Ruling | undefined {
   const { job } = ctx.obs;
   if (!asked(ctx) || job === undefined) return undefined;
   const { activity } = JOB_KINDS[job.job.kind];
@@ -23,12 +24,14 @@ function busy(ctx: Context): Ruling | undefined {
   };
 }
 
-function leaveSync(ctx: Context): Ruling | undefined {
+/** Rule X15. */
+export function leaveSync(ctx: Context): Ruling | undefined {
   if (!asked(ctx) || ctx.standby === undefined) return undefined;
   return leaveSyncFirst(ctx, 'shutting down');
 }
 
-function stop(ctx: Context): Ruling | undefined {
+/** Rule X20. */
+export function stopServer(ctx: Context): Ruling | undefined {
   if (!asked(ctx) || ctx.obs.postgres.postmaster === undefined) return undefined;
   const checkpointFirst = ctx.primary !== undefined;
   const why = 'the agent is shutting down';
@@ -43,7 +46,8 @@ function stop(ctx: Context): Ruling | undefined {
   };
 }
 
-function leave(ctx: Context): Ruling | undefined {
+/** Rule X30. */
+export function releaseAndExit(ctx: Context): Ruling | undefined {
   if (!asked(ctx)) return undefined;
   const exit = { kind: 'exit', code: 0, why: 'shutdown requested' } as const;
   const disarm = ctx.obs.watchdog.kind === 'armed' ? [{ kind: 'disarmWatchdog' } as const] : [];
@@ -63,10 +67,3 @@ function leave(ctx: Context): Ruling | undefined {
     ],
   };
 }
-
-export const SHUTDOWN_RULES: readonly Rule[] = [
-  { id: 'X10', title: 'shutdown: cancel the running job', match: busy },
-  { id: 'X15', title: 'shutdown: leave /sync', match: leaveSync },
-  { id: 'X20', title: 'shutdown: stop PostgreSQL', match: stop },
-  { id: 'X30', title: 'shutdown: release the leader lock and exit', match: leave },
-];

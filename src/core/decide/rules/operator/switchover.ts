@@ -13,7 +13,7 @@ import { releaseStep } from '../../actions/release.ts';
 import { settingsGiven, settingsWith, syncManner, syncNamesOfTerm } from '../../actions/settings.ts';
 import { type Context, type HeldLease, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { type EventDraft, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { type EventDraft, type Ruling, startJob } from '../../context/ruling.ts';
 import { isStandbyClusterTerm } from '../../context/standby-cluster.ts';
 import { allowsHandover } from '../../questions/election/handover.ts';
 import { type Asked, asked, serves } from '../../questions/switchover/asked.ts';
@@ -41,7 +41,8 @@ function drop(revision: number, problem: Problem): Ruling {
   };
 }
 
-function refuse(ctx: Context): Ruling | undefined {
+/** Rule S30. */
+export function refuseRequest(ctx: Context): Ruling | undefined {
   const it = asked(ctx);
   if (it === undefined || !serves(ctx) || isPreparing(ctx, it)) return undefined;
   const { switchoverRefused } = ctx.mem;
@@ -73,8 +74,8 @@ function objection(ctx: Context, { request, revision }: Asked): string | undefin
   return successor.why;
 }
 
-/** A streaming member whose agent is down could not take over. */
-function checkCandidates(ctx: Context): Ruling | undefined {
+/** Rule S35. A streaming member whose agent is down could not take over. */
+export function checkCandidates(ctx: Context): Ruling | undefined {
   const it = asked(ctx);
   if (it === undefined || !serves(ctx) || isPreparing(ctx, it) || dueOf(ctx, it.request) !== 'now') return undefined;
   const successor = chooseSuccessor(ctx, it.request);
@@ -92,7 +93,8 @@ function checkCandidates(ctx: Context): Ruling | undefined {
   };
 }
 
-function begin(ctx: Context): Ruling | undefined {
+/** Rule S40. */
+export function stopPrimary(ctx: Context): Ruling | undefined {
   const it = readyToStop(ctx);
   if (it === undefined || isPreparing(ctx, it)) return undefined;
   if (ctx.obs.job !== undefined)
@@ -207,10 +209,10 @@ function successorsToList(ctx: Context, switchover: Stopped['switchover']): read
 }
 
 /**
- * Before the leader lock is released, /sync lists only members that have every acknowledged commit. Each of them
+ * Rule S08. Before the leader lock is released, /sync lists only members that have every acknowledged commit. Each of them
  * can then take over alone, even if it was not synchronous or a quorum was needed until now.
  */
-function listSuccessors(ctx: Context): Ruling | undefined {
+export function listSuccessors(ctx: Context): Ruling | undefined {
   const it = stoppedForSwitchover(ctx);
   const { view } = ctx;
   if (it === undefined || view === undefined || it.switchover.releasedMs !== undefined) return undefined;
@@ -262,10 +264,10 @@ function divertsElection(ctx: Context, { leader, candidate, scheduledAt }: Failo
 }
 
 /**
- * Names the candidate again if /failover has changed since PostgreSQL began to stop. The election follows that key, and a member
+ * Rule S07. Names the candidate again if /failover has changed since PostgreSQL began to stop. The election follows that key, and a member
  * that this leader has not checked may lack WAL: it would lose commits, or be unable to take over.
  */
-function restoreRequest(ctx: Context): Ruling | undefined {
+export function restoreRequest(ctx: Context): Ruling | undefined {
   const candidate = committedSwitchover(ctx)?.candidate;
   if (candidate === undefined || ctx.view === undefined) return undefined;
   const { value, revision } = ctx.view.failover;
@@ -280,8 +282,8 @@ function restoreRequest(ctx: Context): Ruling | undefined {
   };
 }
 
-/** The candidate has the shutdown checkpoint, so releasing the leader lock loses nothing. */
-function handOver(ctx: Context): Ruling | undefined {
+/** Rule S10. The candidate has the shutdown checkpoint, so releasing the leader lock loses nothing. */
+export function handOver(ctx: Context): Ruling | undefined {
   const it = stoppedForSwitchover(ctx);
   if (it === undefined) return undefined;
   const { candidate, shutdownLsn } = it.switchover;
@@ -316,7 +318,8 @@ function releaseAgain(ctx: Context, { held, switchover }: Stopped): Ruling {
   };
 }
 
-function askCandidate(ctx: Context): Ruling | undefined {
+/** Rule S15. */
+export function askCandidate(ctx: Context): Ruling | undefined {
   const it = stoppedForSwitchover(ctx);
   if (it === undefined || it.switchover.shutdownLsn === undefined) return undefined;
   const { candidate, stoppedMs } = it.switchover;
@@ -333,10 +336,10 @@ function askCandidate(ctx: Context): Ruling | undefined {
 }
 
 /**
- * The members listed by S08 have all WAL only while PostgreSQL stays down. An unanswered write of that list must not
+ * Rule S18. The members listed by S08 have all WAL only while PostgreSQL stays down. An unanswered write of that list must not
  * take effect after commits have resumed.
  */
-function settleSync(ctx: Context): Ruling | undefined {
+export function settleSync(ctx: Context): Ruling | undefined {
   const it = stoppedForSwitchover(ctx);
   const sync = ctx.view?.sync;
   if (it === undefined || sync?.value.leader === undefined || !ctx.obs.unsettled.has('sync')) return undefined;
@@ -349,8 +352,8 @@ function settleSync(ctx: Context): Ruling | undefined {
   };
 }
 
-/** The candidate did not receive all WAL, so this member remains the leader. */
-function abortSwitchover(ctx: Context): Ruling | undefined {
+/** Rule S20. The candidate did not receive all WAL, so this member remains the leader. */
+export function abortSwitchover(ctx: Context): Ruling | undefined {
   const { held, mem, view } = ctx;
   if (
     held === undefined ||
@@ -378,8 +381,8 @@ function abortSwitchover(ctx: Context): Ruling | undefined {
   };
 }
 
-/** The request was withdrawn while PostgreSQL is still serving, so nothing has to be undone. */
-function cancelled(ctx: Context): Ruling | undefined {
+/** Rule S05. The request was withdrawn while PostgreSQL is still serving, so nothing has to be undone. */
+export function cancelWithdrawn(ctx: Context): Ruling | undefined {
   const { switchover } = ctx.mem;
   const { job } = ctx.obs;
   if (switchover === undefined || switchover.stoppedMs !== undefined || ctx.view === undefined) return undefined;
@@ -399,20 +402,3 @@ function cancelled(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.paceMs,
   };
 }
-
-/** Runs before the rule that waits for a running job, because it cancels that job. */
-export const CANCEL_SWITCHOVER_RULES: readonly Rule[] = [
-  { id: 'S05', title: 'cancel a switchover whose request was withdrawn', match: cancelled },
-];
-
-export const SWITCHOVER_RULES: readonly Rule[] = [
-  { id: 'S07', title: 'restore a request that was changed after PostgreSQL stopped', match: restoreRequest },
-  { id: 'S08', title: 'list the members that have all WAL in /sync', match: listSuccessors },
-  { id: 'S10', title: 'release the leader lock once the candidate has all WAL', match: handOver },
-  { id: 'S15', title: 'wait for the candidate to receive all WAL', match: askCandidate },
-  { id: 'S18', title: 'settle an unanswered write to /sync before aborting', match: settleSync },
-  { id: 'S20', title: 'abort the switchover and restart as primary', match: abortSwitchover },
-  { id: 'S30', title: 'refuse an impossible switchover', match: refuse },
-  { id: 'S35', title: 'check the candidates before stopping PostgreSQL', match: checkCandidates },
-  { id: 'S40', title: 'start a switchover: stop PostgreSQL', match: begin },
-];

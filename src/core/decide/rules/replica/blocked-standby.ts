@@ -26,6 +26,7 @@ function isKeptFromStreaming({ standby, mem, nowMs }: Context): boolean {
   return standby.receiver?.status !== 'streaming' && nowMs - (mem.notStreamingSinceMs ?? nowMs) >= GRACE_MS;
 }
 
+/** Rule R80. */
 export function unblockNeededStandby(ctx: Context): Ruling | undefined {
   if (!isKeptFromStreaming(ctx) || ctx.paused || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
   const follow = targetToFollow(ctx);

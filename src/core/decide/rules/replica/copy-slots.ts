@@ -99,6 +99,7 @@ function awaitReplacement(ctx: Context, what: string): Ruling | undefined {
   };
 }
 
+/** Rule R55. */
 export function copySlots(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   return it === undefined || ctx.paused ? undefined : copyLogicalSlots(ctx, it.standby);

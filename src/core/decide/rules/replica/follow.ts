@@ -10,7 +10,7 @@ import { hasNewSettings, settingsGiven, settingsWith } from '../../actions/setti
 import { cutOffForElection, voteWithdrawal } from '../../actions/voting.ts';
 import { type Context, isTagged, leaderServes, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { type Ruling, startJob } from '../../context/ruling.ts';
 import { allowsHandover, deferralMs } from '../../questions/election/handover.ts';
 import { expectsLockAfterCrash } from '../../questions/election/may-win.ts';
 import { isLeaderStandby, leaderLine } from '../../questions/replica/leader-line.ts';
@@ -19,11 +19,14 @@ import { type Following, following, targetToFollow } from '../../questions/repli
 import { dueOf } from '../../questions/switchover/due.ts';
 import { expectedStandbys } from '../../questions/switchover/next-standbys.ts';
 import { slotTask } from '../../tasks/slot-tasks.ts';
-import { unblockNeededStandby } from './blocked-standby.ts';
-import { copySlots } from './copy-slots.ts';
 
 function upstreamName({ topology, me }: Context, { leader }: Following): string {
   return whomToFollow(topology, me) ?? leader.name;
+}
+
+/** Rule R10. */
+export function withdrawVote(ctx: Context): Ruling | undefined {
+  return voteWithdrawal(ctx);
 }
 
 /** The leader has acquired the lock and is not promoted yet, and this member receives no WAL. */
@@ -43,8 +46,8 @@ function isFirstStandby({ view, config, me }: Context, standby: StandbyStatus): 
   return standby.replayedAll && standby.timeline === from.timeline && standby.receivedLsn <= from.lsn;
 }
 
-/** Connects while the winner is still a standby. PostgreSQL keeps the connection across the promotion. */
-function followWinner(ctx: Context): Ruling | undefined {
+/** Rule R15. Connects while the winner is still a standby. PostgreSQL keeps the connection across the promotion. */
+export function followWinner(ctx: Context): Ruling | undefined {
   const it = awaitingPromotion(ctx);
   if (it === undefined || !isFirstStandby(ctx, it.standby) || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
   const target = targetToFollow(ctx);
@@ -52,16 +55,16 @@ function followWinner(ctx: Context): Ruling | undefined {
   return startFollowing(ctx, it.standby, target);
 }
 
-/** If the promotion is quick, one reload replaces the two of R20 and R40. */
-function awaitPromotion(ctx: Context): Ruling | undefined {
+/** Rule R18. If the promotion is quick, one reload replaces the two of R20 and R40. */
+export function awaitPromotion(ctx: Context): Ruling | undefined {
   const it = awaitingPromotion(ctx);
   const wakeInMs = deferralMs(ctx, ctx.mem.termSeen?.sinceMs);
   if (it === undefined || it.standby.receiverRuns || wakeInMs === 0) return undefined;
   return { why: `waiting for ${it.leader.name} to be promoted`, level: 'DEBUG', wakeInMs };
 }
 
-/** There is a new leader, but this standby still points to the old one. It must not receive more WAL from there. */
-function cutOff(ctx: Context): Ruling | undefined {
+/** Rule R20. There is a new leader, but this standby still points to the old one. It must not receive more WAL from there. */
+export function leaveFormerLeader(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined || it.standby.upstream === undefined) return undefined;
   const target = targetToFollow(ctx);
@@ -91,10 +94,10 @@ function handOverCause(ctx: Context, leader: string): string | undefined {
 }
 
 /**
- * The leader is about to hand over to this member, and the stream has ended. Stopping the WAL receiver now, while the
+ * Rule R22. The leader is about to hand over to this member, and the stream has ended. Stopping the WAL receiver now, while the
  * leader checks that this member can take over, speeds up the promotion. If the leader stays, streaming resumes.
  */
-function cutOffForHandOver(ctx: Context): Ruling | undefined {
+export function cutOffForHandOver(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined || it.standby.upstream === undefined || it.standby.receiver !== undefined) return undefined;
   if (ctx.obs.job !== undefined) return undefined;
@@ -114,7 +117,8 @@ function reasonToCutOff(ctx: Context, leader: string): string {
     : `${leader} is the new leader; disconnecting from the previous upstream`;
 }
 
-function stopDiverged(ctx: Context): Ruling | undefined {
+/** Rule R30. */
+export function stopDiverged(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   const line = it === undefined ? undefined : leaderLine(ctx);
   if (it === undefined || line === undefined || !it.standby.replayedAll) return undefined;
@@ -136,7 +140,8 @@ function timeForUpstream({ nowMs }: Context, { upstream }: StandbyStatus, target
   return upstream === undefined || sameUpstream(upstream, target.upstream) ? {} : { notStreamingSinceMs: nowMs };
 }
 
-function follow(ctx: Context): Ruling | undefined {
+/** Rule R40. */
+export function followLeader(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined) return undefined;
   const target = targetToFollow(ctx);
@@ -172,22 +177,24 @@ function hasJustLostStream({ mem, nowMs, standby }: Context): boolean {
 }
 
 /**
- * Keeps and advances the other members' slots, so that they exist after a promotion. Drops nothing until the leader is
+ * Rule R50. Keeps and advances the other members' slots, so that they exist after a promotion. Drops nothing until the leader is
  * running.
  */
-function keepSlots(ctx: Context): Ruling | undefined {
+export function keepSlots(ctx: Context): Ruling | undefined {
   const task = following(ctx) === undefined || hasJustLostStream(ctx) ? undefined : slotTask(ctx, !leaderServes(ctx));
   if (task === undefined) return undefined;
   const { why, level, steps, memory, events } = task;
   return { why, level, steps, memory, events, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-function resumeReplay(ctx: Context): Ruling | undefined {
+/** Rule R57. */
+export function resumeReplay(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   return it && resumePausedReplay(ctx, it.standby);
 }
 
-function applyConfig(ctx: Context): Ruling | undefined {
+/** Rule R60. */
+export function applyConfig(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined || !hasNewSettings(ctx)) return undefined;
   return {
@@ -204,8 +211,8 @@ function applyConfig(ctx: Context): Ruling | undefined {
   };
 }
 
-/** After a failed connection, a standby waits several seconds before it retries. A reload ends that wait. */
-function nudge(ctx: Context): Ruling | undefined {
+/** Rule R80. After a failed connection, a standby waits several seconds before it retries. A reload ends that wait. */
+export function retryConnection(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined || it.standby.receiverRuns || it.standby.upstream === undefined || !leaderServes(ctx))
     return undefined;
@@ -226,10 +233,10 @@ function nudge(ctx: Context): Ruling | undefined {
 }
 
 /**
- * The WAL receiver has no connection timeout, and can hang for hours if its peer disappears while it connects. R40 then
+ * Rule R82. The WAL receiver has no connection timeout, and can hang for hours if its peer disappears while it connects. R40 then
  * starts a new one. The interval grows for as long as this does not help.
  */
-function endHungReceiver(ctx: Context): Ruling | undefined {
+export function endHungReceiver(ctx: Context): Ruling | undefined {
   const { connectingSinceMs: sinceMs, notStreamingSinceMs } = ctx.mem;
   if (sinceMs === undefined || following(ctx) === undefined || ctx.paused || !leaderServes(ctx)) return undefined;
   const forMs = ctx.nowMs - sinceMs;
@@ -245,7 +252,8 @@ function endHungReceiver(ctx: Context): Ruling | undefined {
   };
 }
 
-function secondary(ctx: Context): Ruling | undefined {
+/** Rule R90. */
+export function stayReplica(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined) return undefined;
   const streaming = it.standby.receiver?.status === 'streaming';
@@ -255,24 +263,3 @@ function secondary(ctx: Context): Ruling | undefined {
     return { why: `not streaming from ${upstreamName(ctx, it)} yet`, level: 'DEBUG', wakeInMs: LIMITS.nudgeMs };
   return { why: `no action. I am (${ctx.me}), a secondary, and following a leader (${it.leader.name})` };
 }
-
-export const REPLICA_RULES: readonly Rule[] = [
-  { id: 'R10', title: 'withdraw the vote once there is a leader', match: voteWithdrawal },
-  { id: 'R15', title: 'follow the winner early if its commits will wait for this member', match: followWinner },
-  { id: 'R18', title: 'wait briefly for the winner to be promoted', match: awaitPromotion },
-  { id: 'R20', title: 'disconnect from a former leader', match: cutOff },
-  { id: 'R22', title: 'disconnect from a leader that is about to hand over', match: cutOffForHandOver },
-  { id: 'R30', title: 'stop a diverged replica', match: stopDiverged },
-  { id: 'R40', title: 'follow the leader', match: follow },
-  { id: 'R57', title: 'resume paused WAL replay', match: resumeReplay },
-  { id: 'R60', title: 'apply a changed configuration', match: applyConfig },
-  {
-    id: 'R80',
-    title: 'make a disconnected standby retry immediately',
-    match: (ctx) => unblockNeededStandby(ctx) ?? nudge(ctx),
-  },
-  { id: 'R82', title: 'restart a WAL receiver that hangs while connecting', match: endHungReceiver },
-  { id: 'R50', title: 'create, advance and drop slots', match: keepSlots },
-  { id: 'R55', title: 'copy logical slots from the leader', match: copySlots },
-  { id: 'R90', title: 'continue as a replica', match: secondary },
-];

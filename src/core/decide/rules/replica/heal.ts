@@ -17,7 +17,7 @@ import { endLeavingSync, leaveSyncFirst, leaveSyncForRepair } from '../../action
 import { setAsideStep } from '../../actions/unrewindable.ts';
 import { type Context, leaderServes } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asDebug, type Rule, type Ruling, startJob, withHint } from '../../context/ruling.ts';
+import { asDebug, type Ruling, startJob, withHint } from '../../context/ruling.ts';
 import { suspected } from '../../questions/election/suspicion.ts';
 import { isVoter, isVoterOfLeader } from '../../questions/members/sync-standbys.ts';
 import { cloneTurn } from '../../questions/replica/clone-turn.ts';
@@ -55,7 +55,8 @@ function whyBusy(ctx: Context): string | undefined {
     : `${JOB_KINDS[job.job.kind].activity} already in progress`;
 }
 
-function refuseReinitialize(ctx: Context): Ruling | undefined {
+/** Rule N10. */
+export function refuseReinitialize(ctx: Context): Ruling | undefined {
   const request = asked(ctx);
   const text = request === undefined ? undefined : refusal(ctx, request);
   if (request === undefined || text === undefined) return undefined;
@@ -66,8 +67,8 @@ function refuseReinitialize(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Continues like any other re-clone. A running job is cancelled first, so that nothing else touches the data. */
-function reinitialize(ctx: Context): Ruling | undefined {
+/** Rule N20. Continues like any other re-clone. A running job is cancelled first, so that nothing else touches the data. */
+export function reinitialize(ctx: Context): Ruling | undefined {
   const request = asked(ctx);
   if (request === undefined) return undefined;
   const why = 'requested by an operator';
@@ -95,8 +96,8 @@ function reinitialize(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Stops a read-only server so that its data can be replaced. */
-function stopForRepair(ctx: Context): Ruling | undefined {
+/** Rule M20. Stops a read-only server so that its data can be replaced. */
+export function stopForRepair(ctx: Context): Ruling | undefined {
   const { postgres } = ctx.obs;
   const { reclone } = ctx.mem;
   if (reclone === undefined || postgres.postmaster === undefined || ctx.mayWrite) return undefined;
@@ -119,8 +120,8 @@ function stopToReclone(ctx: Context, mode: 'fast' | 'immediate', reason: string)
   return { why, steps: [startJob(ctx, { kind: 'stop', mode, checkpointFirst: false, why }, LIMITS.stopMs)] };
 }
 
-/** Files that are not a readable cluster are moved aside only when an operator requests a reinit. */
-function setAsideForeign(ctx: Context): Ruling | undefined {
+/** Rule M10. Files that are not a readable cluster are moved aside only when an operator requests a reinit. */
+export function setAsideForeign(ctx: Context): Ruling | undefined {
   const { kind } = ctx.obs.postgres.data;
   const isAsked = ctx.mem.reclone?.cause === 'reinitialize' && ctx.leader !== undefined;
   if (!isAsked || (kind !== 'foreign' && kind !== 'unreadable') || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
@@ -130,8 +131,8 @@ function setAsideForeign(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Stops a standby that is still starting after its start job was cancelled, or that a previous agent started. */
-function stopStarting(ctx: Context): Ruling | undefined {
+/** Rule M30. Stops a standby that is still starting after its start job was cancelled, or that a previous agent started. */
+export function stopStarting(ctx: Context): Ruling | undefined {
   const { postmaster, starting, trouble } = ctx.obs.postgres;
   const since = ctx.mem.startingSinceMs ?? ctx.nowMs;
   if (ctx.paused || postmaster === undefined || !starting || ctx.mayWrite || repairSource(ctx) === undefined)
@@ -182,10 +183,10 @@ function switchUpstream(ctx: Context, detour: Detour, why: string): Ruling {
 }
 
 /**
- * A full clone is expensive, and the leader may still have WAL that a cascading upstream has removed. The leader is
+ * Rule M35. A full clone is expensive, and the leader may still have WAL that a cascading upstream has removed. The leader is
  * tried only once, because this member may not be able to reach it.
  */
-function makeDetour(ctx: Context): Ruling | undefined {
+export function makeDetour(ctx: Context): Ruling | undefined {
   const { leader } = ctx;
   const { detour } = ctx.mem;
   if (leader === undefined || detour?.hasFailed === true || !isStreamingOverdue(ctx)) return undefined;
@@ -206,10 +207,10 @@ function hasRefetched({ mem, standby }: Context): boolean {
 }
 
 /**
- * PostgreSQL rereads damaged WAL forever, because it remembers having received it. After a restart it requests that WAL again.
+ * Rule M37. PostgreSQL rereads damaged WAL forever, because it remembers having received it. After a restart it requests that WAL again.
  * It then reports less WAL than it has acknowledged, so it must leave /sync first.
  */
-function refetchWal(ctx: Context): Ruling | undefined {
+export function refetchWal(ctx: Context): Ruling | undefined {
   const it = notStreaming(ctx);
   const { trouble } = ctx.obs.postgres;
   if (it === undefined || trouble?.kind !== 'walDamaged' || hasRefetched(ctx)) return undefined;
@@ -220,10 +221,10 @@ function refetchWal(ctx: Context): Ruling | undefined {
 }
 
 /**
- * Each new WAL receiver loads its library from disk, and that of a newer minor version may not fit the running server.
+ * Rule M38. Each new WAL receiver loads its library from disk, and that of a newer minor version may not fit the running server.
  * The restart keeps all WAL, so the member stays in /sync. Commits may be waiting for it.
  */
-function restartForLibrary(ctx: Context): Ruling | undefined {
+export function restartForLibrary(ctx: Context): Ruling | undefined {
   const { trouble } = ctx.obs.postgres;
   if (trouble?.kind !== 'receiverLibrary' || notStreaming(ctx) === undefined) return undefined;
   // Damaged WAL also ends a stream. M37 then restarts the server, after it has left /sync.
@@ -256,8 +257,8 @@ function restartStandby(ctx: Context, problem: Problem, purpose: string, noted: 
   };
 }
 
-/** Neither the leader nor an archive can supply the missing WAL. */
-function leaveForClone(ctx: Context): Ruling | undefined {
+/** Rule M40. Neither the leader nor an archive can supply the missing WAL. */
+export function leaveForClone(ctx: Context): Ruling | undefined {
   const it = notStreaming(ctx);
   const trouble = lastingTrouble(ctx);
   if (it === undefined || trouble === undefined || !isStreamingOverdue(ctx)) return undefined;
@@ -289,8 +290,8 @@ function leaveForClone(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Reports why replication is down, with a hint. PostgreSQL keeps retrying in the meantime. */
-function reportProblem(ctx: Context): Ruling | undefined {
+/** Rule M50. Reports why replication is down, with a hint. PostgreSQL keeps retrying in the meantime. */
+export function reportProblem(ctx: Context): Ruling | undefined {
   const problem = replicationProblem(ctx);
   if (problem === undefined || ctx.mem.healing?.why === withHint(problem)) return undefined;
   const rung = ctx.obs.postgres.trouble?.kind === 'walRemoved' ? 'archive' : 'stream';
@@ -316,19 +317,3 @@ function whyNotStreaming(ctx: Context, { replayStall }: StandbyStatus): Problem 
     upstream: targetToFollow(ctx)?.member ?? repairSource(ctx)?.name ?? 'the upstream',
   });
 }
-
-export const REINITIALIZE_RULES: readonly Rule[] = [
-  { id: 'N10', title: 'refuse a reinitialize request', match: refuseReinitialize },
-  { id: 'N20', title: 'accept a reinitialize request', match: reinitialize },
-];
-
-export const HEAL_RULES: readonly Rule[] = [
-  { id: 'M10', title: 'move aside unrecognized data when an operator requests a reinit', match: setAsideForeign },
-  { id: 'M20', title: 'stop PostgreSQL to reinitialize it', match: stopForRepair },
-  { id: 'M30', title: 'stop a standby that cannot finish starting', match: stopStarting },
-  { id: 'M35', title: 'stream from the leader when a cascading upstream lacks the WAL', match: makeDetour },
-  { id: 'M37', title: 'restart a standby whose received WAL is damaged', match: refetchWal },
-  { id: 'M38', title: 'restart a standby that cannot load its WAL receiver', match: restartForLibrary },
-  { id: 'M40', title: 'reinitialize a replica whose missing WAL is not available anywhere', match: leaveForClone },
-  { id: 'M50', title: 'report why replication is down', match: reportProblem },
-];

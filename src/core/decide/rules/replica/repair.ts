@@ -19,7 +19,7 @@ import {
 } from '../../actions/unrewindable.ts';
 import { type Context, controlOf, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { asError, type Ruling, startJob } from '../../context/ruling.ts';
 import { leadsStandby } from '../../context/standby-cluster.ts';
 import { isVoter } from '../../questions/members/sync-standbys.ts';
 import { recordedHere, type RepairSource, repairSource, suspicionOf } from '../../questions/replica/repair-source.ts';
@@ -61,12 +61,14 @@ function divergedFrom(ctx: Context, control: ControlData, source: RepairSource):
   return { kind: 'giveUp', control, why: suspicion.why, cause: 'rewind', replacesAll: false };
 }
 
-function waitForLeader(ctx: Context): Ruling | undefined {
+/** Rule D53. */
+export function waitForLeader(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
   return it?.kind === 'wait' ? { why: it.why, wakeInMs: LIMITS.primaryQuietMs } : undefined;
 }
 
-function leaveSync(ctx: Context): Ruling | undefined {
+/** Rule D54. */
+export function leaveSync(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
   if (it?.kind !== 'giveUp' || !isVoter(ctx)) return undefined;
   if (ctx.held !== undefined) return giveUpSync(ctx, ctx.held.term, it.why);
@@ -92,8 +94,8 @@ function hasMissedWal({ view, mem }: Context, control: ControlData): boolean {
   );
 }
 
-/** Records the data that would be discarded, before any repair touches it. */
-function record(ctx: Context): Ruling | undefined {
+/** Rule D55. Records the data that would be discarded, before any repair touches it. */
+export function recordDivergence(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
   if (it?.kind !== 'giveUp') return undefined;
   const recorded = recordedHere(ctx);
@@ -122,7 +124,8 @@ function record(ctx: Context): Ruling | undefined {
   };
 }
 
-function hold(ctx: Context): Ruling | undefined {
+/** Rule D57. */
+export function holdDiverged(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
   const recorded = recordedHere(ctx);
   if (it?.kind !== 'giveUp' || recorded?.isHeld !== true) return undefined;
@@ -134,8 +137,8 @@ function hold(ctx: Context): Ruling | undefined {
   return { ...asError(problem), ...healing(ctx, 'rewind', 1, problem), wakeInMs: LIMITS.heldLookMs };
 }
 
-/** Runs pg_rewind if possible. Otherwise moves the data aside so that the member is cloned again. */
-function repair(ctx: Context): Ruling | undefined {
+/** Rule D60. Runs pg_rewind if possible. Otherwise moves the data aside so that the member is cloned again. */
+export function rewindOrClone(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
   const recorded = recordedHere(ctx);
   if (it?.kind !== 'giveUp' || recorded === undefined) return undefined;
@@ -205,20 +208,11 @@ function replaceData(ctx: Context, why: string, id: string, disposal: Disposal):
   };
 }
 
-/** Several starts have failed, and PostgreSQL reports that recovery is impossible. */
-function giveUpBroken(ctx: Context): Ruling | undefined {
+/** Rule D52. Several starts have failed, and PostgreSQL reports that recovery is impossible. */
+export function giveUpBroken(ctx: Context): Ruling | undefined {
   const { trouble } = ctx.obs.postgres;
   if (controlOf(ctx) === undefined || ctx.mem.reclone !== undefined || trouble?.kind !== 'broken') return undefined;
   if (repairSource(ctx)?.serves !== true || ctx.mem.startTries < LIMITS.startTries) return undefined;
   if (ctx.held !== undefined && !leadsStandby(ctx)) return undefined;
   return recloneBroken(trouble.text);
 }
-
-export const REPAIR_RULES: readonly Rule[] = [
-  { id: 'D52', title: 'reinitialize when recovery is impossible', match: giveUpBroken },
-  { id: 'D53', title: "wait for the leader's timeline history", match: waitForLeader },
-  { id: 'D54', title: 'leave /sync before discarding data', match: leaveSync },
-  { id: 'D55', title: 'record the data that a repair will discard', match: record },
-  { id: 'D57', title: 'keep diverged data that is held until an operator discards it', match: hold },
-  { id: 'D60', title: 'rewind or reinitialize diverged data', match: repair },
-];

@@ -19,20 +19,30 @@ function isKeptFromElection({ view, leader, held, standby, mem, nowMs }: Context
   return standby === undefined || nowMs - (mem.candidateSinceMs ?? nowMs) >= LIMITS.unfitAsideMs;
 }
 
-/** Only stops the server, and D70 starts it again. If the fault outlasts that, the server is left alone. */
-export function stopForElection(ctx: Context): Ruling | undefined {
-  const { obs, mem, nowMs } = ctx;
+/** The fault of new sessions that keeps this standby out of an election that needs it. */
+function blockingFault(ctx: Context): string | undefined {
   const detail = failingSessions(ctx);
-  if (detail === undefined || ctx.paused || ctx.mayWrite || obs.job !== undefined || !isKeptFromElection(ctx))
-    return undefined;
-  if (needsRestart(ctx))
-    return stop(ctx, REPLICATION_ERRORS.sharedMemoryLost({ detail }), {
-      restartAgainMs: nowMs + LIMITS.restartAgainMs,
-    });
-  if (obs.postgres.health.server.fault?.kind !== 'lockTable' || mem.needsLockRoom) return undefined;
+  if (detail === undefined || ctx.paused || ctx.mayWrite || ctx.obs.job !== undefined) return undefined;
+  return isKeptFromElection(ctx) ? detail : undefined;
+}
+
+/** Rule T65. */
+export function stopIfMemoryLost(ctx: Context): Ruling | undefined {
+  const detail = blockingFault(ctx);
+  if (detail === undefined || !needsRestart(ctx)) return undefined;
+  const restartAgainMs = ctx.nowMs + LIMITS.restartAgainMs;
+  return stop(ctx, REPLICATION_ERRORS.sharedMemoryLost({ detail }), { restartAgainMs });
+}
+
+/** Rule T65. */
+export function stopIfLockTableFull(ctx: Context): Ruling | undefined {
+  if (ctx.obs.postgres.health.server.fault?.kind !== 'lockTable' || ctx.mem.needsLockRoom) return undefined;
+  const detail = blockingFault(ctx);
+  if (detail === undefined) return undefined;
   return stop(ctx, REPLICATION_ERRORS.standbyLockTableFull({ detail }), { needsLockRoom: true });
 }
 
+/** Only stops the server, and D70 starts it again. If the fault outlasts that, the server is left alone. */
 function stop(ctx: Context, problem: Problem, memory: Partial<Memory>): Ruling {
   const why = 'restarting PostgreSQL so that it can take part in the election';
   return {

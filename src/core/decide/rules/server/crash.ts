@@ -5,7 +5,7 @@ import { unionOf } from '../../../election/union.ts';
 import { releaseStep } from '../../actions/release.ts';
 import { type Context, controlOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 import { allowsHandover } from '../../questions/election/handover.ts';
 import {
   awaitedStandbys,
@@ -20,8 +20,8 @@ import {
 import { runningOthers } from '../../questions/members/sync-standbys.ts';
 import { leaderLine } from '../../questions/replica/leader-line.ts';
 
-/** Ends a restart in place that a standby would beat. D12 releases the lock only once no process is left. */
-function interruptRestart(ctx: Context): Ruling | undefined {
+/** Rule D11. Ends a restart in place that a standby would beat. D12 releases the lock only once no process is left. */
+export function interruptRestart(ctx: Context): Ruling | undefined {
   const choice = crashChoice(ctx);
   const work = restartWork(ctx);
   if (choice === undefined || work === undefined || choice.crash.interruptions >= LIMITS.startTries) return undefined;
@@ -36,7 +36,8 @@ function interruptRestart(ctx: Context): Ruling | undefined {
   };
 }
 
-function handOver(ctx: Context): Ruling | undefined {
+/** Rule D12. */
+export function handOver(ctx: Context): Ruling | undefined {
   const choice = crashChoice(ctx);
   if (choice === undefined || !isDownAndIdle(ctx)) return undefined;
   const ready = fasterStandbys(ctx, choice);
@@ -73,7 +74,8 @@ function handOver(ctx: Context): Ruling | undefined {
   };
 }
 
-function askStandbys(ctx: Context): Ruling | undefined {
+/** Rule D13. */
+export function askStandbys(ctx: Context): Ruling | undefined {
   const probe = awaitedStandbys(ctx);
   if (probe.length === 0) return undefined;
   return {
@@ -95,10 +97,10 @@ function mayBeNeededAsStandby(ctx: Context): boolean {
 }
 
 /**
- * Crash recovery syncs the entire data directory, which slows down a promotion and the first logins on a shared host or shared storage.
+ * Rule D32. Crash recovery syncs the entire data directory, which slows down a promotion and the first logins on a shared host or shared storage.
  * It does not wait if the successor needs this member as a synchronous standby.
  */
-function awaitPromotion(ctx: Context): Ruling | undefined {
+export function awaitPromotion(ctx: Context): Ruling | undefined {
   const { mem, nowMs, view } = ctx;
   const control = controlOf(ctx);
   if (control === undefined || view === undefined || ctx.held !== undefined || mem.goneMs === undefined)
@@ -109,10 +111,3 @@ function awaitPromotion(ctx: Context): Ruling | undefined {
   if (mayBeNeededAsStandby(ctx)) return undefined;
   return { why: 'letting a standby take over before running crash recovery', wakeInMs: leftMs };
 }
-
-export const CRASH_RULES: readonly Rule[] = [
-  { id: 'D11', title: 'end a WAL check or recovery when a synchronous standby is faster', match: interruptRestart },
-  { id: 'D12', title: 'hand over to a synchronous standby after a crash', match: handOver },
-  { id: 'D13', title: 'check the synchronous standbys after a crash', match: askStandbys },
-  { id: 'D32', title: 'stay down after a crash while the successor takes over', match: awaitPromotion },
-];

@@ -8,7 +8,7 @@ import { settingsGiven, settingsWith, syncNamesOfTerm } from '../../actions/sett
 import { disposalOf, recloneBroken } from '../../actions/unrewindable.ts';
 import { claimedTimeline, type Context, controlOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asDebug, asError, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { asDebug, asError, type Ruling, startJob } from '../../context/ruling.ts';
 import { isStandbyClusterTerm, remoteText } from '../../context/standby-cluster.ts';
 import { allowsHandover } from '../../questions/election/handover.ts';
 import { isStartOverdue, startLimitText } from '../../questions/leader/start-overdue.ts';
@@ -33,8 +33,8 @@ function startPrimary(ctx: Context, why: string): Ruling {
   };
 }
 
-/** A newly initialized cluster has never had a primary, so it starts without a new timeline. */
-function startNewCluster(ctx: Context): Ruling | undefined {
+/** Rule D10. A newly initialized cluster has never had a primary, so it starts without a new timeline. */
+export function startNewCluster(ctx: Context): Ruling | undefined {
   const control = controlOf(ctx);
   if (control === undefined || ctx.held === undefined || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
   const { data } = ctx.obs.postgres;
@@ -45,7 +45,8 @@ function startNewCluster(ctx: Context): Ruling | undefined {
   return startPrimary(ctx, 'starting the new cluster as primary');
 }
 
-function restartCrashed(ctx: Context): Ruling | undefined {
+/** Rule D20. */
+export function restartCrashed(ctx: Context): Ruling | undefined {
   const { held, mem } = ctx;
   if (
     controlOf(ctx) === undefined ||
@@ -101,8 +102,8 @@ function startFailure({ obs }: Context): Problem {
   return REPLICATION_ERRORS.startFailed({ detail: obs.postgres.lastError ?? 'no error was reported' });
 }
 
-/** After a switchover, the old primary stays down until the candidate has the lock, so that it does not compete. */
-function awaitSuccessor(ctx: Context): Ruling | undefined {
+/** Rule D30. After a switchover, the old primary stays down until the candidate has the lock, so that it does not compete. */
+export function awaitSuccessor(ctx: Context): Ruling | undefined {
   const releasedMs = ctx.mem.switchover?.releasedMs;
   if (controlOf(ctx) === undefined || releasedMs === undefined || ctx.held !== undefined || ctx.leader !== undefined)
     return undefined;
@@ -115,10 +116,10 @@ function isCleanFormerPrimary(ctx: Context): boolean {
 }
 
 /**
- * A former primary that shut down cleanly lets the waiting clients go first, because its start makes the new leader send WAL. It does
+ * Rule D30. A former primary that shut down cleanly lets the waiting clients go first, because its start makes the new leader send WAL. It does
  * not wait if /sync lacks a standby without it.
  */
-function awaitFirstCommits(ctx: Context): Ruling | undefined {
+export function awaitFirstCommits(ctx: Context): Ruling | undefined {
   const { leader, view, mem, me } = ctx;
   if (!isCleanFormerPrimary(ctx) || !allowsHandover(ctx)) return undefined;
   if (leader === undefined || leader.name === me || view?.sync.value.leader !== leader.name) return undefined;
@@ -129,7 +130,8 @@ function awaitFirstCommits(ctx: Context): Ruling | undefined {
     : undefined;
 }
 
-function holdOff(ctx: Context): Ruling | undefined {
+/** Rule D40. */
+export function awaitRetry(ctx: Context): Ruling | undefined {
   if (controlOf(ctx) === undefined || ctx.nowMs >= ctx.mem.holdOffMs) return undefined;
   const { lastError } = ctx.obs.postgres;
   const wakeInMs = ctx.mem.holdOffMs - ctx.nowMs;
@@ -155,8 +157,8 @@ function giveUpCrashRecovery(ctx: Context): Ruling | undefined {
   return recloneBroken(failure.problem.message);
 }
 
-/** Retried until it succeeds or the data is replaced. Without it, nothing shows whether the data has diverged. */
-function recoverCrash(ctx: Context): Ruling | undefined {
+/** Rule D50. Retried until it succeeds or the data is replaced. Without it, nothing shows whether the data has diverged. */
+export function recoverCrash(ctx: Context): Ruling | undefined {
   const control = controlOf(ctx);
   if (control === undefined || repairSource(ctx) === undefined || ctx.mem.crashRecovered) return undefined;
   const { data } = ctx.obs.postgres;
@@ -174,10 +176,10 @@ function recoverCrash(ctx: Context): Ruling | undefined {
 }
 
 /**
- * A rewound standby needs the leader's WAL to become consistent. If it was started with no upstream or with a former
+ * Rule D70. A rewound standby needs the leader's WAL to become consistent. If it was started with no upstream or with a former
  * leader, it accepts no queries and a reload does not help, so it is stopped and started again.
  */
-function restartStuckStandby(ctx: Context): Ruling | undefined {
+export function restartStuckStandby(ctx: Context): Ruling | undefined {
   const { postmaster, starting } = ctx.obs.postgres;
   // In maintenance mode, an operator may have just started it.
   if (ctx.paused || postmaster === undefined || !starting || ctx.mayWrite || ctx.held !== undefined) return undefined;
@@ -188,8 +190,9 @@ function restartStuckStandby(ctx: Context): Ruling | undefined {
   return { why, steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)] };
 }
 
-function startStandby(ctx: Context): Ruling | undefined {
-  if (controlOf(ctx) === undefined) return restartStuckStandby(ctx);
+/** Rule D70. */
+export function startStandby(ctx: Context): Ruling | undefined {
+  if (controlOf(ctx) === undefined) return undefined;
   const follow = leaderToStartWith(ctx);
   const where = follow === undefined ? 'without an upstream' : `of ${follow.member}`;
   const needsLockRoom = ctx.mem.needsLockRoom && !ctx.mem.hasLockRoomFailed;
@@ -207,16 +210,3 @@ function startStandby(ctx: Context): Ruling | undefined {
     },
   };
 }
-
-export const DOWN_RULES: readonly Rule[] = [
-  { id: 'D10', title: 'start a newly initialized cluster', match: startNewCluster },
-  { id: 'D20', title: 'restart a crashed primary under its lease', match: restartCrashed },
-  {
-    id: 'D30',
-    title: 'stay down until the switchover candidate has taken over',
-    match: (ctx) => awaitSuccessor(ctx) ?? awaitFirstCommits(ctx),
-  },
-  { id: 'D40', title: 'wait before retrying after a failure', match: holdOff },
-  { id: 'D50', title: 'run crash recovery to find the end of the WAL', match: recoverCrash },
-  { id: 'D70', title: 'start as a standby, or restart a standby that cannot finish starting', match: startStandby },
-];

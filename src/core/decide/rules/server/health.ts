@@ -1,3 +1,4 @@
+import type { Problem } from '../../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { jobHas } from '../../../model/job-kinds.ts';
 import type { PrimaryStatus } from '../../../model/local-postgres.ts';
@@ -7,7 +8,7 @@ import { stopForCandidate } from '../../actions/planned-stop.ts';
 import { releaseStep } from '../../actions/release.ts';
 import type { Context, HeldLease } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, asWarning, type EventDraft, type Rule, type Ruling } from '../../context/ruling.ts';
+import { asError, asWarning, type EventDraft, type Ruling } from '../../context/ruling.ts';
 import { brokenLink } from '../../questions/leader/broken-link.ts';
 import { lastingLockout } from '../../questions/leader/locked-out.ts';
 import { betterOff, couldCommitWithoutMe } from '../../questions/members/could-lead.ts';
@@ -46,10 +47,10 @@ function mayTakeTime({ obs, mem, nowMs }: Context): boolean {
 }
 
 /**
- * Kills processes that outlived the postmaster. Until they are gone, PostgreSQL is not reported as stopped or started
+ * Rule H10. Kills processes that outlived the postmaster. Until they are gone, PostgreSQL is not reported as stopped or started
  * again.
  */
-function killLeftovers(ctx: Context): Ruling | undefined {
+export function killLeftovers(ctx: Context): Ruling | undefined {
   const { postmaster, health } = ctx.obs.postgres;
   if (ctx.paused || postmaster !== undefined || health.leftovers === 0) return undefined;
   if (ctx.obs.job !== undefined && !jobHas(ctx.obs.job.job, 'background')) return undefined;
@@ -78,10 +79,10 @@ function unfitEvent(ctx: Context, { unfit, other, held }: UnfitLeader): EventDra
 }
 
 /**
- * A server that cannot write cannot shut down cleanly, so it is killed. If it still sends WAL, a standby gets all of it
+ * Rule H20. A server that cannot write cannot shut down cleanly, so it is killed. If it still sends WAL, a standby gets all of it
  * first.
  */
-function killUnfit(ctx: Context): Ruling | undefined {
+export function killUnfit(ctx: Context): Ruling | undefined {
   const it = unfitLeader(ctx);
   if (it === undefined || it.unfit.canShutDown === true || ctx.obs.postgres.postmaster === undefined) return undefined;
   const { unfit, other, held } = it;
@@ -98,29 +99,48 @@ function killUnfit(ctx: Context): Ruling | undefined {
 }
 
 /** A shutdown checkpoint could not reach a standby either. After the kill, the election proceeds as after a crash. */
-function killBehindBrokenLink(ctx: Context): Ruling | undefined {
-  const { held, mem } = ctx;
-  if (ctx.paused || held === undefined || ctx.obs.postgres.postmaster === undefined) return undefined;
-  const kill = (why: string): Ruling => ({
+function killWithoutStandbys({ held, mem, obs, paused, nowMs }: Context, why: string): Ruling | undefined {
+  if (paused || held === undefined || obs.postgres.postmaster === undefined) return undefined;
+  return {
     why: `killing PostgreSQL: ${why}`,
     level: 'WARNING',
     steps: [{ kind: 'fence', why }],
-    memory: { yielding: { kind: 'link', why, term: held.term }, fencingSinceMs: mem.fencingSinceMs ?? ctx.nowMs },
+    memory: { yielding: { kind: 'link', why, term: held.term }, fencingSinceMs: mem.fencingSinceMs ?? nowMs },
     wakeInMs: LIMITS.paceMs,
-  });
-  if (mem.yielding?.kind === 'link' && mem.yielding.term === held.term) return kill(mem.yielding.why);
+  };
+}
+
+/** Rule H20. Continues what one of the next two rules began, even if its evidence is gone. */
+export function repeatKill(ctx: Context): Ruling | undefined {
+  const { yielding } = ctx.mem;
+  if (yielding?.kind !== 'link' || yielding.term !== ctx.held?.term) return undefined;
+  return killWithoutStandbys(ctx, yielding.why);
+}
+
+function stepDown(ctx: Context, problem: Problem): Ruling | undefined {
+  const { held } = ctx;
   // No successor can be elected without etcd.
-  if (held.failingSinceMs !== undefined) return undefined;
+  if (held === undefined || held.failingSinceMs !== undefined) return undefined;
+  const text = `${ctx.me} is stepping down: ${problem.message}`;
+  const evidence = { unfit: 'link', reign: held.term };
+  const kill = killWithoutStandbys(ctx, 'WAL reaches no standby');
+  return kill && { ...kill, events: [{ kind: 'member.unfit', text, level: 'ERROR', problem, evidence }] };
+}
+
+/** Rule H20. */
+export function killAfterLockout(ctx: Context): Ruling | undefined {
   const lockout = lastingLockout(ctx);
-  const link = lockout ?? brokenLink(ctx);
+  if (lockout === undefined) return undefined;
+  const values = { standbys: lockout.standbys.join(', '), member: lockout.successor };
+  return stepDown(ctx, REPLICATION_ERRORS.standbysLockedOut(values));
+}
+
+/** Rule H20. */
+export function killBehindBrokenLink(ctx: Context): Ruling | undefined {
+  const link = brokenLink(ctx);
   if (link === undefined) return undefined;
   const values = { standbys: link.standbys.join(', '), member: link.successor };
-  const problem = REPLICATION_ERRORS[lockout === undefined ? 'primaryLinkBroken' : 'standbysLockedOut'](values);
-  const text = `${ctx.me} is stepping down: ${problem.message}`;
-  return {
-    ...kill('WAL reaches no standby'),
-    events: [{ kind: 'member.unfit', text, level: 'ERROR', problem, evidence: { unfit: 'link', reign: held.term } }],
-  };
+  return stepDown(ctx, REPLICATION_ERRORS.primaryLinkBroken(values));
 }
 
 /** The server still responds and sends its WAL, so there is time to wait for a standby to receive it. */
@@ -135,8 +155,8 @@ function hasAll(ctx: Context, primary: PrimaryStatus): boolean {
   );
 }
 
-/** PostgreSQL is certainly stopped, so the other members need not wait for the lease to expire. */
-function yieldKey(ctx: Context): Ruling | undefined {
+/** Rule H30. PostgreSQL is certainly stopped, so the other members need not wait for the lease to expire. */
+export function releaseLock(ctx: Context): Ruling | undefined {
   const { held, mem, obs } = ctx;
   if (ctx.paused || held === undefined || obs.postgres.postmaster !== undefined || obs.job !== undefined)
     return undefined;
@@ -168,8 +188,8 @@ function unfitLeaderWhileDown(ctx: Context, held: HeldLease): UnfitLeader | unde
   return { held, unfit: blocker, other };
 }
 
-/** A shutdown checkpoint is still possible, so the leader hands over as in a switchover and loses nothing. */
-function handOver(ctx: Context): Ruling | undefined {
+/** Rule H40. A shutdown checkpoint is still possible, so the leader hands over as in a switchover and loses nothing. */
+export function handOver(ctx: Context): Ruling | undefined {
   const it = unfitLeader(ctx);
   if (it?.unfit.canShutDown !== true || ctx.primary === undefined || ctx.obs.job !== undefined) return undefined;
   if (ctx.nowMs < ctx.mem.handOverAgainMs || needsRestart(ctx)) return undefined;
@@ -201,8 +221,8 @@ function handOver(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A start would hang on this storage and block all other work. */
-function awaitStorage(ctx: Context): Ruling | undefined {
+/** Rule H50. A start would hang on this storage and block all other work. */
+export function awaitStorage(ctx: Context): Ruling | undefined {
   if (ctx.obs.postgres.postmaster !== undefined || ctx.obs.postgres.data.kind === 'empty') return undefined;
   const blocker = storageBarsStart(ctx);
   if (blocker === undefined) return undefined;
@@ -211,21 +231,3 @@ function awaitStorage(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.primaryQuietMs,
   };
 }
-
-export const HEALTH_RULES: readonly Rule[] = [
-  { id: 'H10', title: 'kill processes that outlived the postmaster', match: killLeftovers },
-];
-
-export const UNFIT_RULES: readonly Rule[] = [
-  {
-    id: 'H20',
-    title: 'kill an unfit primary when a healthier member can take over',
-    match: (ctx) => killUnfit(ctx) ?? killBehindBrokenLink(ctx),
-  },
-  { id: 'H30', title: 'release the leader lock of a stopped, unfit primary', match: yieldKey },
-  { id: 'H40', title: 'switch over from a primary whose disk is full or whose new sessions fail', match: handOver },
-];
-
-export const STORAGE_RULES: readonly Rule[] = [
-  { id: 'H50', title: 'do not start PostgreSQL on storage that is missing or accepts no writes', match: awaitStorage },
-];

@@ -2,7 +2,7 @@ import { JOB_KINDS, jobHas } from '../../../model/job-kinds.ts';
 import type { FollowTarget, Job } from '../../../model/job.ts';
 import { type Context, leaderServes, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Rule, Ruling } from '../../context/ruling.ts';
+import type { Ruling } from '../../context/ruling.ts';
 import { remoteTarget } from '../../context/standby-cluster.ts';
 import { mayStream } from '../../questions/election/own-vote.ts';
 import { crashChoice } from '../../questions/leader/crash-choice.ts';
@@ -87,21 +87,18 @@ function reasonToCancelCheck(ctx: Context): string | undefined {
   return isOverdue ? 'the primary has been down for too long, and another member can take over' : undefined;
 }
 
-function cancel(ctx: Context): Ruling | undefined {
+/** Rule J10. */
+export function cancelJob(ctx: Context): Ruling | undefined {
   const why = reasonToCancel(ctx) ?? reasonToCancelCheck(ctx);
   if (why === undefined) return undefined;
   return { why: `cancelling the running job: ${why}`, steps: [{ kind: 'cancelJob', why }], wakeInMs: LIMITS.paceMs };
 }
 
-function wait(ctx: Context): Ruling | undefined {
+/** Rule J20. */
+export function awaitJob(ctx: Context): Ruling | undefined {
   const { job } = ctx.obs;
   if (job === undefined || jobHas(job.job, 'background')) return undefined;
   const level = ctx.nowMs - job.startedMs < LONG_JOB_MS ? 'DEBUG' : undefined;
   const wakeInMs = crashChoice(ctx) === undefined ? LIMITS.primaryQuietMs : LIMITS.crashProbeMs;
   return { why: `still ${JOB_KINDS[job.job.kind].activity}`, level, wakeInMs };
 }
-
-export const BUSY_RULES: readonly Rule[] = [
-  { id: 'J10', title: 'cancel a job that is no longer valid', match: cancel },
-  { id: 'J20', title: 'wait for the running job', match: wait },
-];

@@ -3,7 +3,7 @@ import type { Problem } from '../../../../errors/problem.ts';
 import type { Memory } from '../../../model/memory.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asDebug, asError, type Rule, type Ruling } from '../../context/ruling.ts';
+import { asDebug, asError, type Ruling } from '../../context/ruling.ts';
 import { isFailoverPossible } from '../../questions/members/could-lead.ts';
 import { lostFilesProblem } from '../../questions/server/own-fitness.ts';
 import { forcedCandidate, leadsWithoutDatabase } from '../../questions/wal/wal-state.ts';
@@ -38,8 +38,8 @@ function awaitFiles(ctx: Context, problem: Problem): Ruling | undefined {
   return { ...asError(problem), memory: { reclone: undefined }, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-/** A shutdown checkpoint would be written to the wrong files, so the server is killed. */
-function killServer(ctx: Context): Ruling | undefined {
+/** Rule H15. A shutdown checkpoint would be written to the wrong files, so the server is killed. */
+export function killServer(ctx: Context): Ruling | undefined {
   const { mem, obs, nowMs } = ctx;
   const problem = lostFilesProblem(ctx);
   if (problem === undefined || ctx.paused || mayKeepRunning(ctx)) return undefined;
@@ -59,11 +59,3 @@ function killServer(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.paceMs,
   };
 }
-
-export const LOST_FILES_RULES: readonly Rule[] = [
-  {
-    id: 'H15',
-    title: 'kill a server whose files were deleted or replaced, and wait briefly for renamed ones',
-    match: killServer,
-  },
-];

@@ -2,7 +2,7 @@ import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { settingsWith } from '../../actions/settings.ts';
 import { type Context, controlOf, type HeldLease, isTagged } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asDebug, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { asDebug, type Ruling, startJob } from '../../context/ruling.ts';
 import { isStandbyClusterTerm } from '../../context/standby-cluster.ts';
 import { watchdogLacks } from '../../questions/lease/watchdog.ts';
 import { storageBarsStart } from '../../questions/server/unfit.ts';
@@ -20,7 +20,8 @@ function basisOf({ failsafeSinceMs, unconfirmed = [] }: HeldLease): string {
     : `in failsafe mode while the last grants are valid (waiting for ${unconfirmed.join(', ')})`;
 }
 
-function lead(ctx: Context): Ruling | undefined {
+/** Rule U10. */
+export function stayPrimary(ctx: Context): Ruling | undefined {
   if (ctx.view !== undefined || ctx.held === undefined || ctx.primary === undefined) return undefined;
   const why = `etcd is unreachable; continuing as primary ${basisOf(ctx.held)}`;
   const { steps = [], memory = {} } = announcedSlotTask(ctx) ?? {};
@@ -59,10 +60,10 @@ function mayBeHandedOver({ mem: { switchover }, nowMs }: Context): boolean {
 }
 
 /**
- * In failsafe mode an outage can last hours. Only a revocation can take the lock while the lease or the grants are valid,
+ * Rule U15. In failsafe mode an outage can last hours. Only a revocation can take the lock while the lease or the grants are valid,
  * and commits then wait for standbys that have stopped streaming.
  */
-function restart(ctx: Context): Ruling | undefined {
+export function restartPrimary(ctx: Context): Ruling | undefined {
   const { held, mem, nowMs } = ctx;
   if (ctx.view !== undefined || held === undefined || mem.servingTerm !== held.term) return undefined;
   if (isStandbyClusterTerm(ctx) || ctx.obs.unsettled.has('release')) return undefined;
@@ -83,8 +84,8 @@ function restart(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Starts a standby, which serves reads and is ready when etcd returns. */
-function standBy(ctx: Context): Ruling | undefined {
+/** Rule U20. Starts a standby, which serves reads and is ready when etcd returns. */
+export function startReadOnly(ctx: Context): Ruling | undefined {
   const { postgres } = ctx.obs;
   if (ctx.view !== undefined || postgres.postmaster !== undefined || postgres.data.kind !== 'cluster') return undefined;
   if (ctx.nowMs < ctx.mem.holdOffMs || ctx.held !== undefined) return undefined;
@@ -100,22 +101,16 @@ function standBy(ctx: Context): Ruling | undefined {
   };
 }
 
-function moveSlots(ctx: Context): Ruling | undefined {
+/** Rule U25. */
+export function advanceSlots(ctx: Context): Ruling | undefined {
   const task = ctx.view === undefined ? announcedSlotTask(ctx) : undefined;
   if (task === undefined) return undefined;
   return { why: task.why, level: task.level, steps: task.steps, memory: task.memory, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-function wait(ctx: Context): Ruling | undefined {
+/** Rule U30. */
+export function waitForEtcd(ctx: Context): Ruling | undefined {
   if (ctx.view !== undefined) return undefined;
   if (!isOutage(ctx)) return { why: 'waiting for etcd to respond', wakeInMs: LIMITS.primaryQuietMs };
   return { why: 'etcd is unreachable', level: 'WARNING', wakeInMs: LIMITS.primaryQuietMs };
 }
-
-export const SILENT_RULES: readonly Rule[] = [
-  { id: 'U10', title: 'continue as primary while etcd is unreachable', match: lead },
-  { id: 'U15', title: 'restart a primary under its lease while etcd is unreachable', match: restart },
-  { id: 'U20', title: 'start read-only while etcd is unreachable', match: standBy },
-  { id: 'U25', title: "advance slots to the leader's positions while etcd is unreachable", match: moveSlots },
-  { id: 'U30', title: 'wait for etcd', match: wait },
-];

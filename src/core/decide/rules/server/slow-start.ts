@@ -1,7 +1,7 @@
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { type Context, controlOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asDebug, type Rule, type Ruling } from '../../context/ruling.ts';
+import { asDebug, type Ruling } from '../../context/ruling.ts';
 import { downSinceMs, isStartOverdue } from '../../questions/leader/start-overdue.ts';
 import { isFailoverPossible, membersToAsk } from '../../questions/members/could-lead.ts';
 
@@ -11,8 +11,8 @@ function isPlannedStart({ obs }: Context): boolean {
   return job?.kind === 'restart' || (job?.kind === 'startPrimary' && job.isPlanned === true);
 }
 
-/** An endless recovery would keep the leader lock from every other member. */
-function endRecovery(ctx: Context): Ruling | undefined {
+/** Rule D15. An endless recovery would keep the leader lock from every other member. */
+export function endRecovery(ctx: Context): Ruling | undefined {
   const { postmaster, starting } = ctx.obs.postgres;
   if (ctx.paused || postmaster === undefined || !starting || !isStartOverdue(ctx)) return undefined;
   if (isPlannedStart(ctx)) return undefined;
@@ -50,8 +50,8 @@ function hasAnswer(ctx: Context, sinceMs: number): boolean {
 /** How long after the crash the other members are queried. One that has not responded by then cannot take over now. */
 const ASK_MS = 1_500;
 
-/** Queries the other members, because their published positions may be too old to decide on a failover. */
-function askOthers(ctx: Context): Ruling | undefined {
+/** Rule D17. Queries the other members, because their published positions may be too old to decide on a failover. */
+export function askOthers(ctx: Context): Ruling | undefined {
   const sinceMs = downSinceMs(ctx);
   const isAsking = sinceMs !== undefined && ctx.nowMs - sinceMs < ASK_MS && !hasAnswer(ctx, sinceMs);
   if (!isAsking || ctx.config.primaryStartTimeoutMs > 0 || controlOf(ctx) === undefined || isFailoverPossible(ctx))
@@ -64,8 +64,3 @@ function askOthers(ctx: Context): Ruling | undefined {
     wakeInMs: LIMITS.paceMs,
   };
 }
-
-export const START_RULES: readonly Rule[] = [
-  { id: 'D15', title: 'kill a start that takes too long when another member can take over', match: endRecovery },
-  { id: 'D17', title: 'check whether another member can take over', match: askOthers },
-];

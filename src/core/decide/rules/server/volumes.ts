@@ -2,11 +2,11 @@
 import { jobHas } from '../../../model/job-kinds.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, type LaterRules, nextJob, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { asError, type LaterRules, nextJob, type Ruling, startJob } from '../../context/ruling.ts';
 import { mayRefillVolumes, missingVolumeProblem } from '../../questions/server/own-fitness.ts';
 
-/** Holds back only jobs, so that the member still releases the leader lock and withdraws its vote. */
-function awaitVolumes(ctx: Context, laterRules: LaterRules): Ruling | undefined {
+/** Rule H47. Holds back only jobs, so that the member still releases the leader lock and withdraws its vote. */
+export function awaitVolumes(ctx: Context, laterRules: LaterRules): Ruling | undefined {
   const { postmaster, fitness } = ctx.obs.postgres;
   if (postmaster !== undefined || fitness === undefined) return undefined;
   const problem = missingVolumeProblem(ctx);
@@ -21,23 +21,11 @@ function awaitVolumes(ctx: Context, laterRules: LaterRules): Ruling | undefined 
   return isRecovery ? { ...held, memory: { crashRecoveryFailure: { problem, tries: 1 } } } : undefined;
 }
 
-/** An immediate stop makes no restartpoint, so what was replayed since the last one is replayed again onto the real volume. */
-function stopStandby(ctx: Context): Ruling | undefined {
+/** Rule H45. An immediate stop makes no restartpoint, so what was replayed since the last one is replayed again onto the real volume. */
+export function stopStandby(ctx: Context): Ruling | undefined {
   if (ctx.standby === undefined || ctx.paused || ctx.mayWrite || ctx.obs.job !== undefined) return undefined;
   const problem = missingVolumeProblem(ctx);
   if (problem === undefined) return undefined;
   const job = { kind: 'stop', mode: 'immediate', checkpointFirst: false, why: problem.message } as const;
   return { ...asError(problem), steps: [startJob(ctx, job, LIMITS.stopMs)] };
-}
-
-/** `rulesAfter` returns the rules that rank below the given one. */
-export function volumeRules(rulesAfter: (id: Rule['id']) => readonly Rule[]): readonly Rule[] {
-  return [
-    { id: 'H45', title: 'stop a standby that has lost a volume', match: stopStandby },
-    {
-      id: 'H47',
-      title: 'leave the data alone while a tablespace or the WAL directory is missing',
-      match: (ctx) => awaitVolumes(ctx, () => rulesAfter('H47')),
-    },
-  ];
 }

@@ -5,11 +5,11 @@ import { refusalDuringSwitch, switchOf } from '../../../model/cluster-switch.ts'
 import { comparePositions, positionToText } from '../../../model/lsn.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { asError, type Ruling, startJob } from '../../context/ruling.ts';
 import { vacant, type Vacant } from '../../questions/election/vacant.ts';
 
-/** A checkpoint now shortens the shutdown checkpoint, during which no client is served. */
-function checkpointFirst(ctx: Context): Ruling | undefined {
+/** Rule C05. A checkpoint now shortens the shutdown checkpoint, during which no client is served. */
+export function checkpointFirst(ctx: Context): Ruling | undefined {
   const { view, mem } = ctx;
   if (view?.clusterSwitch?.value?.phase !== 'prepared' || view.failover.value !== undefined) return undefined;
   const { revision } = view.clusterSwitch;
@@ -48,14 +48,10 @@ function lacksWal(ctx: Context, it: Vacant): Problem | undefined {
   return CLUSTER_SWITCH_ERRORS.lacksWal({ source, position: positionToText(position), final: positionToText(final) });
 }
 
-function stayReplica(ctx: Context): Ruling | undefined {
+/** Rule V38. */
+export function stayReplica(ctx: Context): Ruling | undefined {
   if (switchOf(ctx.view) === undefined || ctx.config.standbyCluster !== undefined) return undefined;
   const it = vacant(ctx);
   const problem = it && (mustStayStandby(it) ?? lacksWal(ctx, it));
   return problem && { ...asError(problem), wakeInMs: LIMITS.primaryQuietMs };
 }
-
-export const CLUSTER_SWITCH_RULES: readonly Rule[] = [
-  { id: 'C05', title: 'run a checkpoint before a switchover to another cluster', match: checkpointFirst },
-  { id: 'V38', title: 'stay a replica without the last WAL of the former primary cluster', match: stayReplica },
-];

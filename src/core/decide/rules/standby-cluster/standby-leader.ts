@@ -10,7 +10,7 @@ import { releaseStep } from '../../actions/release.ts';
 import { hasNewSettings, settingsGiven, settingsWith } from '../../actions/settings.ts';
 import type { Context, HeldLease } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { type Ruling, startJob } from '../../context/ruling.ts';
 import { leadsStandby, remoteText, remoteToFollow } from '../../context/standby-cluster.ts';
 import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
 import { dueOf } from '../../questions/switchover/due.ts';
@@ -29,8 +29,8 @@ function standbyLeader(ctx: Context): StandbyLeader | undefined {
   return { held: ctx.held, standby: ctx.standby };
 }
 
-/** Stops the primary, after which no commit is acknowledged here. It keeps the leader lock. */
-function demote(ctx: Context): Ruling | undefined {
+/** Rule C10. Stops the primary, after which no commit is acknowledged here. It keeps the leader lock. */
+export function demote(ctx: Context): Ruling | undefined {
   if (ctx.config.standbyCluster === undefined || ctx.paused || ctx.held === undefined || ctx.primary === undefined)
     return undefined;
   if (ctx.mem.switchover !== undefined) return undefined;
@@ -52,8 +52,8 @@ function demote(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A standby need not be killed when the lease is lost, so the guard is disarmed. */
-function standDown(ctx: Context): Ruling | undefined {
+/** Rule C15. A standby need not be killed when the lease is lost, so the guard is disarmed. */
+export function standDown(ctx: Context): Ruling | undefined {
   const { held, mem } = ctx;
   if (!leadsStandby(ctx) || held?.unguarded !== false || ctx.paused || ctx.obs.job !== undefined) return undefined;
   // The lock may already be released. Nothing changes until that is known.
@@ -67,10 +67,10 @@ function standDown(ctx: Context): Ruling | undefined {
 }
 
 /**
- * A standby leader accepts no writes, so releasing the lock loses nothing. The candidate continues from the same
+ * Rule C30. A standby leader accepts no writes, so releasing the lock loses nothing. The candidate continues from the same
  * source.
  */
-function handOver(ctx: Context): Ruling | undefined {
+export function handOver(ctx: Context): Ruling | undefined {
   const it = standbyLeader(ctx);
   const request = ctx.view?.failover.value;
   if (it === undefined || request === undefined || ctx.view === undefined || dueOf(ctx, request) !== 'now')
@@ -104,7 +104,8 @@ function handOver(ctx: Context): Ruling | undefined {
   };
 }
 
-function follow(ctx: Context): Ruling | undefined {
+/** Rule C40. */
+export function followRemote(ctx: Context): Ruling | undefined {
   const it = standbyLeader(ctx);
   if (it === undefined) return undefined;
   const target = remoteToFollow(ctx);
@@ -126,12 +127,14 @@ function follow(ctx: Context): Ruling | undefined {
   };
 }
 
-function resumeReplay(ctx: Context): Ruling | undefined {
+/** Rule C45. */
+export function resumeReplay(ctx: Context): Ruling | undefined {
   const it = standbyLeader(ctx);
   return it && resumePausedReplay(ctx, it.standby);
 }
 
-function applyConfig(ctx: Context): Ruling | undefined {
+/** Rule C50. */
+export function applyConfig(ctx: Context): Ruling | undefined {
   if (standbyLeader(ctx) === undefined || !hasNewSettings(ctx)) return undefined;
   const callback = { action: 'on_reload', role: 'standby_leader' } as const;
   return {
@@ -173,7 +176,8 @@ const TASKS: readonly ((ctx: Context, it: StandbyLeader) => Task | undefined)[] 
   (ctx) => slotTask(ctx, false),
 ];
 
-function upkeep(ctx: Context): Ruling | undefined {
+/** Rule C70. */
+export function upkeep(ctx: Context): Ruling | undefined {
   const it = standbyLeader(ctx);
   if (it === undefined || ctx.view === undefined || ctx.view.revision < it.held.term) return undefined;
   const tasks = TASKS.map((task) => task(ctx, it)).filter((task) => task !== undefined);
@@ -188,8 +192,8 @@ function upkeep(ctx: Context): Ruling | undefined {
   };
 }
 
-/** After a failed connection, a standby waits several seconds before it retries. A reload ends that wait. */
-function nudge(ctx: Context): Ruling | undefined {
+/** Rule C60. After a failed connection, a standby waits several seconds before it retries. A reload ends that wait. */
+export function retryConnection(ctx: Context): Ruling | undefined {
   const it = standbyLeader(ctx);
   if (it === undefined || it.standby.receiverRuns || it.standby.upstream === undefined) return undefined;
   if (ctx.nowMs - ctx.mem.nudgedMs < LIMITS.nudgeRemoteMs) return undefined;
@@ -202,7 +206,8 @@ function nudge(ctx: Context): Ruling | undefined {
   };
 }
 
-function lead(ctx: Context): Ruling | undefined {
+/** Rule C90. */
+export function stayLeader(ctx: Context): Ruling | undefined {
   if (!leadsStandby(ctx) || ctx.obs.postgres.postmaster === undefined) return undefined;
   if (ctx.standby === undefined)
     return {
@@ -225,10 +230,10 @@ function isTermOver({ config, mem, view, held }: Context): boolean {
 }
 
 /**
- * The cluster is no longer a standby cluster. The promotion needs a new term, with a guard, an unused timeline and the
+ * Rule C25. The cluster is no longer a standby cluster. The promotion needs a new term, with a guard, an unused timeline and the
  * current /sync.
  */
-function endTerm(ctx: Context): Ruling | undefined {
+export function endTerm(ctx: Context): Ruling | undefined {
   const { held } = ctx;
   if (!isTermOver(ctx) || held === undefined || ctx.standby === undefined) return undefined;
   return {
@@ -247,35 +252,13 @@ function endTerm(ctx: Context): Ruling | undefined {
 }
 
 /**
- * Roles do not change automatically in maintenance mode, so the standby leader keeps its term until the cluster is
+ * Rule C20. Roles do not change automatically in maintenance mode, so the standby leader keeps its term until the cluster is
  * resumed.
  */
-function awaitResume(ctx: Context): Ruling | undefined {
+export function awaitResume(ctx: Context): Ruling | undefined {
   if (!ctx.paused || !isTermOver(ctx) || ctx.standby === undefined) return undefined;
   return {
     why: 'PAUSE: standby_cluster was removed from the configuration; promotion waits until the cluster is resumed',
     wakeInMs: LIMITS.primaryQuietMs,
   };
 }
-
-/** These rules run before a switchover, and before any rule that would restart the stopped server as primary. */
-export const DEMOTE_RULES: readonly Rule[] = [
-  { id: 'C10', title: 'demote the primary of a standby cluster', match: demote },
-  { id: 'C15', title: 'disarm the guard of a standby leader', match: standDown },
-  { id: 'C20', title: 'delay promotion until maintenance mode ends', match: awaitResume },
-  { id: 'C25', title: "end the standby leader's term to elect a primary", match: endTerm },
-];
-
-/** These rules run before those that diagnose replication problems. */
-export const STANDBY_LEADER_RULES: readonly Rule[] = [
-  { id: 'C30', title: 'switch over within a standby cluster', match: handOver },
-  { id: 'C40', title: 'follow the remote cluster', match: follow },
-  { id: 'C45', title: 'resume paused WAL replay on the standby leader', match: resumeReplay },
-  { id: 'C50', title: 'apply a changed configuration to the standby leader', match: applyConfig },
-];
-
-export const STANDBY_UPKEEP_RULES: readonly Rule[] = [
-  { id: 'C60', title: 'make a disconnected standby leader retry immediately', match: nudge },
-  { id: 'C70', title: 'maintain /sync, WAL position, /failsafe and slots in a standby cluster', match: upkeep },
-  { id: 'C90', title: 'continue as the standby leader', match: lead },
-];

@@ -9,7 +9,7 @@ import { sameUpstream } from '../../../topology/upstream.ts';
 import { settingsWith } from '../../actions/settings.ts';
 import { type Context, followTarget } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asError, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { asError, type Ruling, startJob } from '../../context/ruling.ts';
 import { mayStream } from '../../questions/election/own-vote.ts';
 import { positionOf, vacant, type Vacant } from '../../questions/election/vacant.ts';
 import { isVoter } from '../../questions/members/sync-standbys.ts';
@@ -55,8 +55,8 @@ function waitAfterLoss(ctx: Context): Ruling | undefined {
   return { ...asError(lossProblem(walLoss)), wakeInMs: LIMITS.primaryQuietMs };
 }
 
-/** A standby passes on no confirmations, so streaming from one cannot acknowledge a commit of the old primary. */
-function fetchWal(ctx: Context): Ruling | undefined {
+/** Rule V09. A standby passes on no confirmations, so streaming from one cannot acknowledge a commit of the old primary. */
+export function fetchWal(ctx: Context): Ruling | undefined {
   const it = doubted(ctx);
   // While the leader key exists, arriving WAL would count as a sign of the leader's life.
   if (it === undefined || it.suspicion !== undefined || waitAfterLoss(ctx) !== undefined) return undefined;
@@ -93,8 +93,8 @@ function streamFrom(ctx: Context, it: Vacant, { name, position }: WalSource): Ru
   };
 }
 
-/** PostgreSQL requests WAL again only after a restart. That also hides the damage, so a source must have all of it. */
-function restartToFetch(ctx: Context): Ruling | undefined {
+/** Rule V22. PostgreSQL requests WAL again only after a restart. That also hides the damage, so a source must have all of it. */
+export function restartToFetch(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || ctx.paused || ctx.leader !== undefined || !isVoter(ctx) || !isWalUnreadable(ctx))
     return undefined;
@@ -135,10 +135,10 @@ function sourceForStart(ctx: Context, view: ClusterView): FollowTarget | undefin
 }
 
 /**
- * With damage before its minimum recovery point, a standby accepts no connections until it has that WAL again. The server keeps
+ * Rule K05. With damage before its minimum recovery point, a standby accepts no connections until it has that WAL again. The server keeps
  * running, so a replay that is merely long loses no time.
  */
-function fetchToStart(ctx: Context): Ruling | undefined {
+export function fetchToStart(ctx: Context): Ruling | undefined {
   const {
     view,
     mem,
@@ -181,8 +181,8 @@ function waitForPositions(ctx: Context, it: Vacant): Ruling | undefined {
   };
 }
 
-/** A vote below what this member has confirmed would let a candidate without those commits win. */
-function withholdVote(ctx: Context): Ruling | undefined {
+/** Rule V26. A vote below what this member has confirmed would let a candidate without those commits win. */
+export function withholdVote(ctx: Context): Ruling | undefined {
   const it = doubted(ctx);
   if (it === undefined || forcedCandidate(it.view) !== undefined) return undefined;
   const waiting = waitAfterLoss(ctx) ?? (hasVoted(ctx, it) ? undefined : waitForPositions(ctx, it));
@@ -198,7 +198,8 @@ function withholdVote(ctx: Context): Ruling | undefined {
   return isCovered ? undefined : waitWhileShort(ctx, it);
 }
 
-function stayReplica(ctx: Context): Ruling | undefined {
+/** Rule V62. */
+export function stayReplica(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || forcedCandidate(it.view) === ctx.me) return undefined;
   if (isKeptAhead(ctx)) return asError(REPLICATION_ERRORS.aheadOfPrimary({ member: ctx.me }));
@@ -214,11 +215,3 @@ function yieldToReadable(ctx: Context, it: Vacant): Ruling | undefined {
     source && { why: `leaving the leader lock to ${source.name}, which can read more WAL`, wakeInMs: LIMITS.paceMs }
   );
 }
-
-export const DOUBT_RULES: readonly Rule[] = [
-  { id: 'K05', title: 'let a voter that cannot finish starting fetch WAL from another standby', match: fetchToStart },
-  { id: 'V09', title: 'fetch WAL from another standby before voting', match: fetchWal },
-  { id: 'V22', title: 'restart a voter with damaged WAL if another standby has that WAL', match: restartToFetch },
-  { id: 'V26', title: 'do not vote while the WAL is in doubt', match: withholdVote },
-  { id: 'V62', title: 'stay a replica: WAL is known to be missing', match: stayReplica },
-];

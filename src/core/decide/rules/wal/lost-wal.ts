@@ -14,7 +14,7 @@ import { settingsWith } from '../../actions/settings.ts';
 import { voteWithdrawal } from '../../actions/voting.ts';
 import { type Context, controlOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import { asDebug, asError, type LaterRules, nextJob, type Rule, type Ruling, startJob } from '../../context/ruling.ts';
+import { asDebug, asError, type LaterRules, nextJob, type Ruling, startJob } from '../../context/ruling.ts';
 import { isVoter, synchronousVoters } from '../../questions/members/sync-standbys.ts';
 import { lostFilesProblem } from '../../questions/server/own-fitness.ts';
 import {
@@ -24,7 +24,6 @@ import {
   lossProblem,
   lossWaitMs,
 } from '../../questions/wal/wal-state.ts';
-import { handOverUnchecked } from './unchecked-wal.ts';
 
 function recovers(job: Job | undefined): boolean {
   return job?.kind === 'recoverCrash' || jobHas(job, 'startsServer');
@@ -35,8 +34,8 @@ function isDownAfterCrash(ctx: Context): boolean {
   return controlOf(ctx) !== undefined && isCrashedPrimary(ctx.obs.postgres.data);
 }
 
-/** Runs only in place of a recovery, so it delays no handover. */
-function checkWal(ctx: Context, laterRules: LaterRules): Ruling | undefined {
+/** Rule K50. Runs only in place of a recovery, so it delays no handover. */
+export function checkWal(ctx: Context, laterRules: LaterRules): Ruling | undefined {
   if (ctx.mem.isWalChecked || !isDownAfterCrash(ctx) || !recovers(nextJob(ctx, laterRules))) return undefined;
   return {
     why: 'PostgreSQL was not shut down cleanly; checking its WAL before recovery',
@@ -61,7 +60,8 @@ function standbysToCompare(ctx: Context): readonly string[] {
   return ctx.mem.crashedWal === undefined ? [] : ctx.mem.lastStandbys;
 }
 
-function askStandbys(ctx: Context, laterRules: LaterRules): Ruling | undefined {
+/** Rule K60. */
+export function askStandbys(ctx: Context, laterRules: LaterRules): Ruling | undefined {
   const { goneMs = -Infinity } = ctx.mem;
   // Answers from before a long check have expired.
   const sinceMs = Math.max(goneMs, ctx.mem.walCheckedMs);
@@ -80,8 +80,8 @@ function askStandbys(ctx: Context, laterRules: LaterRules): Ruling | undefined {
   };
 }
 
-/** Recovery in place would write different WAL at positions that the standbys already have. */
-function resign(ctx: Context): Ruling | undefined {
+/** Rule K20. Recovery in place would write different WAL at positions that the standbys already have. */
+export function releaseLock(ctx: Context): Ruling | undefined {
   const { held, mem } = ctx;
   if (mem.walLoss === undefined || held === undefined || mem.servingTerm !== held.term) return undefined;
   if (controlOf(ctx) === undefined || ctx.view === undefined) return undefined;
@@ -102,8 +102,8 @@ function dataLoss(ctx: Context): Problem | undefined {
   return controlOf(ctx) && lostFilesProblem(ctx);
 }
 
-/** Its pages may be newer than its WAL. pg_rewind finds changed pages only through the WAL, so it would miss them. */
-function replaceData(ctx: Context): Ruling | undefined {
+/** Rule K30. Its pages may be newer than its WAL. pg_rewind finds changed pages only through the WAL, so it would miss them. */
+export function replaceData(ctx: Context): Ruling | undefined {
   const { mem, leader, me, paused } = ctx;
   const problem = dataLoss(ctx);
   if (problem === undefined || mem.reclone !== undefined || paused) return undefined;
@@ -113,8 +113,8 @@ function replaceData(ctx: Context): Ruling | undefined {
   return { ...asError(problem), memory: { reclone, recorded: undefined }, wakeInMs: 0 };
 }
 
-/** While the server stays down, pg_control lets a restarted agent find the same proof. A manual failover may need its vote. */
-function stayDown(ctx: Context, laterRules: LaterRules): Ruling | undefined {
+/** Rule K40. While the server stays down, pg_control lets a restarted agent find the same proof. A manual failover may need its vote. */
+export function stayDown(ctx: Context, laterRules: LaterRules): Ruling | undefined {
   const { held, view } = ctx;
   const problem = dataLoss(ctx);
   if (problem === undefined || controlOf(ctx) === undefined || leadsWithoutDatabase(ctx)) return undefined;
@@ -129,10 +129,10 @@ function stayDown(ctx: Context, laterRules: LaterRules): Ruling | undefined {
 }
 
 /**
- * The primary's new WAL may already have overwritten the local files, so even a start without an upstream could replay it.
+ * Rule K10. The primary's new WAL may already have overwritten the local files, so even a start without an upstream could replay it.
  * A running server stays up, so that its rows can be copied.
  */
-function keepAhead(ctx: Context): Ruling | undefined {
+export function keepAhead(ctx: Context): Ruling | undefined {
   if (!isKeptAhead(ctx) || ctx.paused || ctx.mayWrite || ctx.held !== undefined) return undefined;
   if (ctx.leader === undefined && forcedCandidate(ctx.view) !== undefined && ctx.standby !== undefined)
     return undefined;
@@ -153,22 +153,4 @@ function keptAhead(ctx: Context): Ruling {
     };
   if (isVoter(ctx)) return { ...leaveSyncForRepair(ctx, problem.message), ...ruling };
   return { ...ruling, ...healing(ctx, 'stream', 1, problem) };
-}
-
-/** `rulesAfter` returns the rules that rank below the given one. */
-export function lostWalRules(rulesAfter: (id: Rule['id']) => readonly Rule[]): readonly Rule[] {
-  const later = (): readonly Rule[] => rulesAfter('K60');
-  return [
-    { id: 'K10', title: 'keep the data of a standby that is ahead of its primary', match: keepAhead },
-    { id: 'K20', title: 'release the leader lock of a primary that lost WAL', match: resign },
-    { id: 'K30', title: 'reinitialize a member that lost WAL or files', match: replaceData },
-    { id: 'K40', title: 'do not start a member that lost WAL or files', match: (ctx) => stayDown(ctx, later) },
-    { id: 'K50', title: "check a crashed primary's WAL before recovery", match: (ctx) => checkWal(ctx, later) },
-    { id: 'K55', title: 'hand over to a synchronous standby if the WAL cannot be checked', match: handOverUnchecked },
-    {
-      id: 'K60',
-      title: 'compare the WAL with the standbys before restarting as primary',
-      match: (ctx) => askStandbys(ctx, later),
-    },
-  ];
 }

@@ -22,7 +22,7 @@ function canStandbyTakeOver(ctx: Context): boolean {
   return running.length > (ctx.view?.sync.value.quorum ?? 0) && candidates.some(({ name }) => running.includes(name));
 }
 
-/** This protects commits, so it applies even where a handover is slower than a restart, or costs a clone. */
+/** Rule K55. This protects commits, so it applies even where a handover is slower than a restart, or costs a clone. */
 export function handOverUnchecked(ctx: Context): Ruling | undefined {
   const { held, mem } = ctx;
   if (!hasWalCheckFailed(mem) || controlOf(ctx) === undefined) return undefined;
