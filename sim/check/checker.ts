@@ -273,9 +273,9 @@ export class Checker implements Witness {
     if (!isRecorded)
       this.fail('I7', `${host.name} discards its WAL at ${walEndToText(at)} without a divergence record`);
     const { sync } = this.ledger();
-    const union = [sync.leader, ...sync.voters];
-    if (union.includes(host.name))
-      this.fail('I7', `${host.name} discards its data while /sync names it (${union.join(', ')})`);
+    const syncSet = [sync.leader, ...sync.voters];
+    if (syncSet.includes(host.name))
+      this.fail('I7', `${host.name} discards its data while /sync names it (${syncSet.join(', ')})`);
   }
 
   rejoins(host: PgHost): void {
@@ -318,14 +318,14 @@ export class Checker implements Witness {
     const { newest } = this;
     const { sync } = this.ledger();
     if (newest === undefined || sync.leader === undefined) return;
-    const union = [...new Set([sync.leader, ...sync.voters])];
-    const lacking = union.filter(
+    const syncSet = [...new Set([sync.leader, ...sync.voters])];
+    const lacking = syncSet.filter(
       (name) => !this.holds(name, newest) && !this.hasForeignData(name) && !this.isEmpty(name),
     );
     if (lacking.length < sync.quorum + 1) return;
     this.fail(
       'I6',
-      `${when}: ${lacking.join(', ')} form a quorum of /sync (${union.join(', ')}; quorum ${sync.quorum}) and lack the acknowledged commit at ${walEndToText(newest)}`,
+      `${when}: ${lacking.join(', ')} form a quorum of /sync (${syncSet.join(', ')}; quorum ${sync.quorum}) and lack the acknowledged commit at ${walEndToText(newest)}`,
     );
   }
 

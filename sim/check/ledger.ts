@@ -5,7 +5,7 @@ import { type Keys, nameBelow } from '../../src/core/layout/keys.ts';
 import { decodeFailover } from '../../src/core/layout/failover-key.ts';
 import { decodeMember } from '../../src/core/layout/member-key.ts';
 import { isNeverLeader } from '../../src/core/model/tags.ts';
-import { containsName, unionOf } from '../../src/core/election/union.ts';
+import { containsName, syncSetOf } from '../../src/core/election/sync-set.ts';
 import { decodeLast, decodeVote } from '../../src/core/layout/own-keys.ts';
 import type { FailoverRequest, Vote, SyncState } from '../../src/core/model/cluster.ts';
 import type { WalPosition } from '../../src/core/model/lsn.ts';
@@ -210,7 +210,7 @@ export class Ledger {
       counted: votesCompared(change.txn, this.keys),
       isOrdered: this.request?.candidate === key.value,
       ofStandby: this.isStandbyCluster,
-      isOutsider: this.sync.leader !== undefined && !containsName(unionOf({ sync: { value: this.sync } }), key.value),
+      isOutsider: this.sync.leader !== undefined && !containsName(syncSetOf({ sync: { value: this.sync } }), key.value),
       hadPreviousDeclined: this.hasLastLeaderDeclined(),
       endedAtMs: undefined,
       hasExpired: false,

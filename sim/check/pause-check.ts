@@ -1,4 +1,4 @@
-import { containsName } from '../../src/core/election/union.ts';
+import { containsName } from '../../src/core/election/sync-set.ts';
 import type { GuardState } from '../../src/ports/guard.ts';
 import { priorityOf } from '../database/sync-names.ts';
 import type { PgHost } from '../database/world.ts';

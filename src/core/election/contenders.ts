@@ -8,7 +8,7 @@ import { isSameSite } from '../model/sites.ts';
 import { failoverPriority, neverLeaderBecause } from '../model/tags.ts';
 import { electionOrder, type Ranked } from './order.ts';
 import { bytesBehind, clusterTimeline, isOnOldTimeline } from './remembered.ts';
-import { containsName, currentVotes, unionOf } from './union.ts';
+import { containsName, currentVotes, syncSetOf } from './sync-set.ts';
 import { unlistedBar } from './unlisted.ts';
 import { WAL_PROBLEMS } from '../model/wal-report.ts';
 import { type FitnessRank, fitnessRank, isLessFit, whyUnfit } from '../model/fitness.ts';
@@ -100,7 +100,7 @@ function unranked(name: string, input: RaceInput): Contender {
     priority: failoverPriority(facts.tags),
     fitness: fitnessRank(member?.data),
     isLocal: isSameSite(member?.data.site, view.status.currentSite),
-    isVoter: containsName(unionOf(view), name),
+    isVoter: containsName(syncSetOf(view), name),
     behindBytes,
     canVote: isSelf || member?.data.kornak?.can.includes('pledge') === true,
     isPrimary: isRunningPrimary(peer),
@@ -197,9 +197,9 @@ function stateBar({ member, peer, isSelf }: Facts, { source, silence }: Judged):
 
 /** A new leader must not lose more data than the configuration allows. */
 function lossBar(name: string, { input, behindBytes }: Judged): string | undefined {
-  const union = unionOf(input.view);
-  if (union.length > 0)
-    return containsName(union, name) ? undefined : `not one of the synchronous members (${union.join(', ')})`;
+  const syncSet = syncSetOf(input.view);
+  if (syncSet.length > 0)
+    return containsName(syncSet, name) ? undefined : `not one of the synchronous members (${syncSet.join(', ')})`;
   if (behindBytes === undefined || behindBytes <= BigInt(input.maximumLagBytes)) return undefined;
   return `${behindBytes} bytes behind the leader's last known position, which exceeds maximum_lag_on_failover`;
 }

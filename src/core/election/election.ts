@@ -3,9 +3,7 @@ import { comparePositions, positionToText, type WalPosition } from '../model/lsn
 import type { Contender } from './contenders.ts';
 import { electionOrder, precedence, type Ranked } from './order.ts';
 import { hasPatroniReported } from './remembered.ts';
-import { containsName, currentVotes, unionOf } from './union.ts';
-
-export { currentVotes, unionOf } from './union.ts';
+import { containsName, currentVotes, syncSetOf } from './sync-set.ts';
 
 export interface Candidate {
   readonly name: string;
@@ -78,8 +76,8 @@ function waitForBetter(race: Race, timers: ElectionTimers): ElectionResult | und
 }
 
 function raceOf(view: ClusterView, me: Candidate, mine: Vote): Race {
-  const union = unionOf(view);
-  const counts = (name: string): boolean => name !== me.name && (union.length === 0 || containsName(union, name));
+  const syncSet = syncSetOf(view);
+  const counts = (name: string): boolean => name !== me.name && (syncSet.length === 0 || containsName(syncSet, name));
   const polled = me.field.flatMap((each) =>
     each.position !== undefined && each.source === 'probe' && !each.canVote && counts(each.name)
       ? [{ ...each, position: each.position }]
@@ -89,11 +87,11 @@ function raceOf(view: ClusterView, me: Candidate, mine: Vote): Race {
 }
 
 function missingOf({ view, me, votes, polled }: Race, { votesOver }: ElectionTimers): readonly string[] {
-  const union = unionOf(view);
+  const syncSet = syncSetOf(view);
   const awaited = new Set([...(votesOver ? [] : [...me.expected, ...me.unasked]), ...(me.rivals ?? [])]);
   const heard = new Set([me, ...votes, ...polled].map(({ name }) => name));
   const missing = [...awaited].filter((name) => !heard.has(name));
-  return union.length === 0 ? missing : missing.filter((name) => containsName(union, name));
+  return syncSet.length === 0 ? missing : missing.filter((name) => containsName(syncSet, name));
 }
 
 /** The readiness, the fitness and the site come from etcd, which is what the other members see. */
@@ -120,7 +118,7 @@ function betterThanMe(race: Race): readonly Ranked[] {
 /** A Patroni member promotes before it writes /sync. A standby whose member key has expired may be a Patroni member. */
 function mayPatroniHaveLed(view: ClusterView, { field }: Candidate): boolean {
   const voters = field.filter((each) => each.isVoter);
-  const isAllThere = unionOf(view).every((name) => voters.some((each) => containsName([each.name], name)));
+  const isAllThere = syncSetOf(view).every((name) => voters.some((each) => containsName([each.name], name)));
   return voters.some((each) => !each.canVote) || (!isAllThere && hasPatroniReported(view));
 }
 
@@ -133,7 +131,7 @@ function count({ view, me, mine, votes, polled }: Race): ElectionResult {
   const isNotAhead = ({ position }: { readonly position: WalPosition }): boolean =>
     comparePositions(position, me.position) <= 0;
   const counted = [...votes.filter(isNotAhead), mine];
-  if (unionOf(view).length === 0) {
+  if (syncSetOf(view).length === 0) {
     const ahead = [...votes, ...polled].filter((each) => !isNotAhead(each)).map((each) => each.name);
     const left = ahead.length === 0 ? '' : `; ${ahead.join(', ')} is ahead but has not taken over`;
     return {

@@ -4,7 +4,7 @@ import { reindexBar } from '../election/reindex-bar.ts';
 import { concernText } from '../model/fitness.ts';
 import { holdsEverything } from '../election/remembered.ts';
 import { unguardedLeaderOf } from '../election/unguarded.ts';
-import { containsName, unionOf } from '../election/union.ts';
+import { containsName, syncSetOf } from '../election/sync-set.ts';
 import { unlistedBar } from '../election/unlisted.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { comparePositions } from '../model/lsn.ts';
@@ -115,7 +115,7 @@ function awaitingRebuild(view: ClusterView, field: readonly Contender[]): NoPrim
   );
   const name = mostAdvanced(view, gated);
   if (name === undefined) return undefined;
-  const isSafe = view.sync.value.quorum === 0 && containsName(unionOf(view), name);
+  const isSafe = view.sync.value.quorum === 0 && containsName(syncSetOf(view), name);
   return {
     reason: `${name} has another collation library, and takes over only if you ${failover(name)} (${concernText(keyOf(name), 'reindex')})`,
     hint: `start ${view.term.value?.name ?? 'the last leader'}, or ${failover(name)}${isSafe ? '' : ' to accept possible data loss'}; applications then wait until the indexes are rebuilt`,
@@ -136,16 +136,16 @@ function noCandidate(view: ClusterView, field: readonly Contender[], fallback: s
 /** There is a candidate, but members that may have more WAL could be missing. */
 function waiting(view: ClusterView, { name, position }: Contender): NoPrimary {
   const running = view.members.filter(({ data }) => data.state === 'running').map((member) => member.name);
-  const union = unionOf(view);
-  const absent = union.filter((each) => !containsName(running, each));
+  const syncSet = syncSetOf(view);
+  const absent = syncSet.filter((each) => !containsName(running, each));
   const needed = view.sync.value.quorum + 1;
-  if (absent.length > 0 && union.length - absent.length < needed)
+  if (absent.length > 0 && syncSet.length - absent.length < needed)
     return {
-      reason: `${needed} of the synchronous members ${union.join(', ')} must be running to elect one`,
+      reason: `${needed} of the synchronous members ${syncSet.join(', ')} must be running to elect one`,
       hint: `start ${absent.join(' or ')}; meanwhile, ${RECOVER}`,
     };
   const last = view.term.value?.name;
-  const hasAll = union.length > 0 || (position !== undefined && holdsEverything(view, position));
+  const hasAll = syncSet.length > 0 || (position !== undefined && holdsEverything(view, position));
   if (!hasAll && last !== undefined && !running.includes(last))
     return {
       reason: `the last leader, ${last}, is down and may have WAL that ${name} lacks`,

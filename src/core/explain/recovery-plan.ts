@@ -1,6 +1,6 @@
 import { electionOrder } from '../election/order.ts';
 import { bytesBehind, hasPatroniReported, holdsEverything, wasPutBack, whoLedSince } from '../election/remembered.ts';
-import { containsName, currentVotes, unionOf } from '../election/union.ts';
+import { containsName, currentVotes, syncSetOf } from '../election/sync-set.ts';
 import { unlistedBar } from '../election/unlisted.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { positionToText, type WalPosition } from '../model/lsn.ts';
@@ -92,7 +92,7 @@ function withoutCandidate(
 
 function withCandidates(fit: readonly Candidate[], view: ClusterView | undefined): RecoveryPlan {
   if (view === undefined) return withoutEtcd(fit);
-  const plan = withBars(unionOf(view).length > 0 ? synchronous(fit, view) : asynchronous(fit, view), view);
+  const plan = withBars(syncSetOf(view).length > 0 ? synchronous(fit, view) : asynchronous(fit, view), view);
   const damaged = fit.flatMap(({ name, walProblem }) =>
     walProblem === undefined ? [] : [`${name} does not count: ${walProblem}`],
   );
@@ -164,16 +164,16 @@ function isForeign({ systemId }: RecoveryFacts, view: ClusterView | undefined): 
 }
 
 function synchronous(fit: readonly Candidate[], view: ClusterView): RecoveryPlan {
-  const union = unionOf(view);
+  const syncSet = syncSetOf(view);
   const { leader, quorum } = view.sync.value;
-  const voters = fit.filter((each) => containsName(union, each.name) && isAsRemembered(each, view));
+  const voters = fit.filter((each) => containsName(syncSet, each.name) && isAsRemembered(each, view));
   const [best] = voters;
   const inexact = voters.filter((each) => !each.isExact).map((each) => each.name);
   const last = voters.find((each) => each.name === leader);
   if (best !== undefined && voters.length > quorum && inexact.length === 0)
     return settled(
       best.name,
-      `${voters.length} of the synchronous members (${union.join(', ')}) answered, ${quorum + 1} needed, and ${best.name} has the most WAL`,
+      `${voters.length} of the synchronous members (${syncSet.join(', ')}) answered, ${quorum + 1} needed, and ${best.name} has the most WAL`,
     );
   if (last !== undefined)
     return settled(
@@ -183,12 +183,12 @@ function synchronous(fit: readonly Candidate[], view: ClusterView): RecoveryPlan
   const lacking = quorum + 1 - voters.length;
   const missing =
     lacking > 0
-      ? `${lacking} more of ${union.filter((name) => !voters.some((each) => each.name === name)).join(', ')}`
+      ? `${lacking} more of ${syncSet.filter((name) => !voters.some((each) => each.name === name)).join(', ')}`
       : `PostgreSQL running on ${inexact.join(', ')}, to find the end of its WAL`;
   const [first] = fit;
   return {
     winner: undefined,
-    why: `too few of the synchronous members (${union.join(', ')}) reported an exact position to determine which has every acknowledged commit`,
+    why: `too few of the synchronous members (${syncSet.join(', ')}) reported an exact position to determine which has every acknowledged commit`,
     missing,
     fallback: first && { name: first.name, price: 'acknowledged commits may be lost' },
   };

@@ -1,5 +1,5 @@
 // What would happen if one site were lost now.
-import { containsName } from '../election/union.ts';
+import { containsName } from '../election/sync-set.ts';
 import type { ClusterView, Member } from '../model/cluster.ts';
 import { siteNames } from '../model/sites.ts';
 import type { DynamicConfig } from '../settings/dynamic-config.ts';

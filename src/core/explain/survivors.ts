@@ -2,7 +2,7 @@
 import { RECOVER_ERRORS } from '../../errors/features/recover.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { compareRanked, type Ranked } from '../election/order.ts';
-import { containsName, unionOf } from '../election/union.ts';
+import { containsName, syncSetOf } from '../election/sync-set.ts';
 import { confirmedPosition, highest, lacksRecord } from '../election/wal-evidence.ts';
 import type { ClusterView, Tags } from '../model/cluster.ts';
 import { type Lsn, lsnToText, positionToText, type WalPosition } from '../model/lsn.ts';
@@ -75,7 +75,7 @@ function conflictOf(a: Candidate, b: Candidate): string | undefined {
 /** The highest position that the node once had, if it can no longer read its WAL up to there. */
 export function lostPosition(node: Candidate, view: ClusterView | undefined): WalPosition | undefined {
   const published = view?.last.value?.name === node.name ? view.last.value : undefined;
-  const confirmed = view && containsName(unionOf(view), node.name) ? confirmedPosition(view) : undefined;
+  const confirmed = view && containsName(syncSetOf(view), node.name) ? confirmedPosition(view) : undefined;
   const known = [node.applied, node.received, published, confirmed];
   return highest(known.filter((each) => each !== undefined && lacksRecord(node.position, each)));
 }

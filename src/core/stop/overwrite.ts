@@ -1,7 +1,7 @@
 // Whether a restore may delete a member's data to make room, and the write with which it asks that member to stop.
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { containsName, unionOf } from '../election/union.ts';
+import { containsName, syncSetOf } from '../election/sync-set.ts';
 import type { ClusterView, Member } from '../model/cluster.ts';
 import { isKeptForUndo } from '../model/restore.ts';
 import type { RuleId } from '../model/rule.ts';
@@ -13,7 +13,7 @@ import { type StopState, type StopWrite, whyLost, write } from './writes.ts';
 export const STAYS_DOWN_ALONE: RuleId = 'Q08';
 
 export function isInSync(view: ClusterView, member: string): boolean {
-  return containsName(unionOf(view), member);
+  return containsName(syncSetOf(view), member);
 }
 
 /** Undefined if another member is known to have all that this one has. It must still leave /sync. */

@@ -1,5 +1,5 @@
 // The settings that a step gives to PostgreSQL, including `synchronous_standby_names`.
-import { unionOf } from '../../election/union.ts';
+import { syncSetOf } from '../../election/sync-set.ts';
 import type { ServerSettings } from '../../model/job.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { SynchronousMode } from '../../settings/dynamic-config.ts';
@@ -57,7 +57,7 @@ export function hasNewSettings(ctx: Context): boolean {
 /** A new term first waits for every member that could elect another leader. /sync may shrink only afterwards. */
 export function initialSyncNames(ctx: Context, joining: readonly string[] = []): string | undefined {
   if (ctx.view === undefined) return undefined;
-  const others = [...new Set([...unionOf(ctx.view), ...joining])].filter(
+  const others = [...new Set([...syncSetOf(ctx.view), ...joining])].filter(
     (name) => name.toLowerCase() !== ctx.me.toLowerCase(),
   );
   return namesOfNewTerm(others.toSorted(), ctx.view.sync.value.quorum, syncManner(ctx));

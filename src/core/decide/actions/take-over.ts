@@ -1,5 +1,5 @@
 import { bytesBehind } from '../../election/remembered.ts';
-import { containsName, unionOf } from '../../election/union.ts';
+import { containsName, syncSetOf } from '../../election/sync-set.ts';
 import type { ClusterView, Vote, SyncState } from '../../model/cluster.ts';
 import { positionToText } from '../../model/lsn.ts';
 import type { TakeOver } from '../../model/plan.ts';
@@ -16,11 +16,11 @@ import { evidenceCarriedOver, evidenceOfWinner } from '../questions/wal/record-e
 
 /** Keeps the same members and quorum, so that another member can take over if the winner fails at once. */
 function syncOfNewTerm(view: ClusterView, me: string): SyncState | undefined {
-  const union = unionOf(view);
-  if (union.length === 0) return undefined;
+  const syncSet = syncSetOf(view);
+  if (syncSet.length === 0) return undefined;
   // A leader from outside /sync, chosen by a manual failover, may have diverged from those members. They do not count for its term.
-  if (!containsName(union, me)) return { leader: me, voters: [], quorum: 0 };
-  const voters = union.filter((name) => name.toLowerCase() !== me.toLowerCase()).toSorted();
+  if (!containsName(syncSet, me)) return { leader: me, voters: [], quorum: 0 };
+  const voters = syncSet.filter((name) => name.toLowerCase() !== me.toLowerCase()).toSorted();
   return { leader: me, voters, quorum: view.sync.value.quorum };
 }
 

@@ -1,6 +1,6 @@
 // What a standby remembers before and during an election.
 import { bytesBehind, holdsEverything } from '../../election/remembered.ts';
-import { containsName, unionOf } from '../../election/union.ts';
+import { containsName, syncSetOf } from '../../election/sync-set.ts';
 import type { Holding } from '../../model/job.ts';
 import { type Memory, revised } from '../../model/memory.ts';
 import { waitsForStandby } from '../../sync/waiting-commits.ts';
@@ -42,7 +42,7 @@ function waitingTermOf(ctx: Context): number | undefined {
 
 function holdingOf(ctx: Context, { view, standby }: Vacant): Holding | undefined {
   if (holdsEverything(view, positionOf(standby))) return 'allWal';
-  const isListed = containsName(unionOf(view), ctx.me) && forcedCandidate(view) === undefined;
+  const isListed = containsName(syncSetOf(view), ctx.me) && forcedCandidate(view) === undefined;
   const haveCommitsWaited = ctx.mem.waitingTerm === view.term.revision;
   const isComplete = !isInDoubt(ctx, view, standby) && bytesBehind(view, positionOf(standby)) === 0n;
   return isListed && haveCommitsWaited && isComplete ? 'everyCommit' : undefined;

@@ -1,7 +1,7 @@
 // Remembers how far the local WAL has reached, and finds the proof that a former primary went backwards.
 import { probedPosition } from '../../election/contenders.ts';
 import { ledLast } from '../../election/remembered.ts';
-import { containsName } from '../../election/union.ts';
+import { containsName } from '../../election/sync-set.ts';
 import { highest, lacksRecord } from '../../election/wal-evidence.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import { jobHas } from '../../model/job-kinds.ts';

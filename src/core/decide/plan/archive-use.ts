@@ -1,6 +1,6 @@
 // Keeps the backup repository out of the way of a change of leader. PostgreSQL asks it for several files, one after the other,
 // before a promotion and before each connection to a new upstream.
-import { containsName, unionOf } from '../../election/union.ts';
+import { containsName, syncSetOf } from '../../election/sync-set.ts';
 import type { ClusterView } from '../../model/cluster.ts';
 import { OVERDUE_MS } from '../../model/leader-signs.ts';
 import type { StandbyStatus } from '../../model/local-postgres.ts';
@@ -33,7 +33,7 @@ function questionOf(ctx: Context, view: ClusterView, standby: StandbyStatus): Ar
   if (request?.leader !== undefined && dueOf(ctx, request) === 'now')
     return request.candidate === ctx.me ? { timeline: nextTimeline(ctx, view), position: undefined } : undefined;
   // The promotion of a member outside /sync asks again.
-  if (unionOf(view).length > 0 && !containsName(unionOf(view), ctx.me)) return undefined;
+  if (syncSetOf(view).length > 0 && !containsName(syncSetOf(view), ctx.me)) return undefined;
   const isInTrouble =
     hasLeaderJustFallenSilent(ctx, standby) || (hasJustLostStream(ctx) && ctx.obs.leaderSigns?.beat !== undefined);
   return isInTrouble ? { timeline: nextTimeline(ctx, view), position: positionOf(standby) } : undefined;
@@ -55,7 +55,7 @@ export function archiveUse(ctx: Context): ArchiveUse | undefined {
 
 function skipOf(ctx: Context, view: ClusterView, { receiver }: StandbyStatus): Omit<ArchiveUse, 'question'> {
   // Without synchronous replication, no commit waits for this standby to connect.
-  if (unionOf(view).length === 0) return { streamsFirstIn: undefined };
+  if (syncSetOf(view).length === 0) return { streamsFirstIn: undefined };
   const term = view.term.revision;
   if (receiver?.status === 'streaming' && isStoppingForSwitchover(view)) return { streamsFirstIn: term, isAhead: true };
   return { streamsFirstIn: hasJustLostStream(ctx) ? term : undefined };

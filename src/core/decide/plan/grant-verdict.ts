@@ -1,5 +1,5 @@
 // Whether this member gives a failsafe grant to a leader that cannot reach etcd (docs/internals/safety.md).
-import { containsName } from '../../election/union.ts';
+import { containsName } from '../../election/sync-set.ts';
 import type { GrantVerdict, Plan } from '../../model/plan.ts';
 import { stoppingFor } from '../../model/restore.ts';
 import { isNeverLeader } from '../../model/tags.ts';

@@ -1,6 +1,6 @@
 // A restart of the primary ends every stream. If its standbys left /sync for that reason, commits would be acknowledged
 // without them, and none of them could take over at the next failure.
-import { containsName } from '../../election/union.ts';
+import { containsName } from '../../election/sync-set.ts';
 import type { Member } from '../../model/cluster.ts';
 import { LIMITS } from '../context/limits.ts';
 import { isReplacingData } from '../questions/members/sync-standbys.ts';

@@ -1,6 +1,6 @@
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { slotNameOf } from '../../basics/slot-name.ts';
-import { containsName } from '../../election/union.ts';
+import { containsName } from '../../election/sync-set.ts';
 import type { Member, SyncState } from '../../model/cluster.ts';
 import { drawbackOf } from '../../model/fitness.ts';
 import type { Memory } from '../../model/memory.ts';

@@ -1,6 +1,6 @@
 // One standby cannot tell a dead leader from a firewall in front of itself. It can if the streams of other replicas ended
 // together with its own.
-import { containsName } from '../../../election/union.ts';
+import { containsName } from '../../../election/sync-set.ts';
 import type { Member } from '../../../model/cluster.ts';
 import type { Context } from '../../context/context.ts';
 import { reportsStream } from '../members/streaming.ts';

@@ -1,4 +1,4 @@
-import { containsName, unionOf } from '../../../election/union.ts';
+import { containsName, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
 import { needsReindex } from '../../../model/fitness.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
@@ -8,7 +8,7 @@ import { LIMITS, RELOADS_UPSTREAM } from '../../context/limits.ts';
 import { unfitOf } from '../server/unfit.ts';
 
 export function canWin({ view, me, paused }: Context): boolean {
-  return view !== undefined && !paused && containsName(unionOf(view), me);
+  return view !== undefined && !paused && containsName(syncSetOf(view), me);
 }
 
 /** Whether this member's own vote is enough to elect it. */

@@ -1,6 +1,6 @@
 // When the synchronous standbys may revoke a leader's term (docs/internals/safety.md): its commits must depend on them,
 // it must have its own guard, and it must support revocation.
-import { containsName, unionOf } from '../../../election/union.ts';
+import { containsName, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView, LeaderKey, MemberData } from '../../../model/cluster.ts';
 import type { LeaderToWatch } from '../../../model/leader-signs.ts';
 import { waitsForStandby } from '../../../sync/waiting-commits.ts';
@@ -19,9 +19,9 @@ function can(data: MemberData | undefined, what: string): boolean {
 
 /** An absent member cannot vote, so it does not matter here. */
 function canAllStandbysVote(view: ClusterView): boolean {
-  const union = unionOf(view);
+  const syncSet = syncSetOf(view);
   return view.members.every(
-    ({ name, data }) => !containsName(union, name) || (can(data, 'revoke') && can(data, 'pledge')),
+    ({ name, data }) => !containsName(syncSet, name) || (can(data, 'revoke') && can(data, 'pledge')),
   );
 }
 

@@ -1,7 +1,7 @@
 // The last leader left its PostgreSQL unguarded in maintenance mode, and its agent has not returned. Nothing will stop that server,
 // so a replica may take over only if the server cannot acknowledge another commit.
 import { unguardedLeaderOf } from '../../../election/unguarded.ts';
-import { containsName } from '../../../election/union.ts';
+import { containsName } from '../../../election/sync-set.ts';
 import type { UnguardedMark } from '../../../model/cluster.ts';
 import type { Upstream } from '../../../model/local-postgres.ts';
 import { upstreamOf } from '../../../topology/upstream.ts';

@@ -1,5 +1,5 @@
 import { rememberedOf } from '../../../election/remembered.ts';
-import { containsName, currentVotes, unionOf } from '../../../election/union.ts';
+import { containsName, currentVotes, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import type { WalPosition } from '../../../model/lsn.ts';
@@ -76,8 +76,8 @@ function withoutUnstartedRequest(ctx: Context, view: ClusterView): ClusterView {
 function isCandidateUnlisted(view: ClusterView): boolean {
   const { leader, site, allowsAsync, candidate } = view.failover.value ?? {};
   if (leader === undefined || (site ?? allowsAsync) === undefined || candidate === undefined) return false;
-  const union = unionOf(view);
-  return union.length > 0 && !containsName(union, candidate);
+  const syncSet = syncSetOf(view);
+  return syncSet.length > 0 && !containsName(syncSet, candidate);
 }
 
 /** A switchover may have been waiting for its candidate to catch up. In maintenance mode, no other member could take over. */

@@ -1,6 +1,6 @@
 // After a crash of the primary: whether a handover to a synchronous standby is safe, and faster than recovery in place
 // (docs/adr/0018-switchover-and-crash-failover.md).
-import { containsName, unionOf } from '../../../election/union.ts';
+import { containsName, syncSetOf } from '../../../election/sync-set.ts';
 import type { MemberData } from '../../../model/cluster.ts';
 import { isWorseThan } from '../../../model/fitness.ts';
 import type { ControlData } from '../../../model/local-postgres.ts';
@@ -55,8 +55,8 @@ export function prefersStandby(ctx: Context): boolean {
 
 function synchronousStandbys({ view, obs, me }: Context): Pick<CrashChoice, 'voters' | 'needed'> | undefined {
   if (view?.sync.value.leader !== me || obs.unsettled.has('sync')) return undefined;
-  const union = unionOf(view);
-  const voters = view.members.map(({ name }) => name).filter((name) => name !== me && containsName(union, name));
+  const syncSet = syncSetOf(view);
+  const voters = view.members.map(({ name }) => name).filter((name) => name !== me && containsName(syncSet, name));
   const needed = view.sync.value.quorum + 1;
   return voters.length >= needed ? { voters, needed } : undefined;
 }

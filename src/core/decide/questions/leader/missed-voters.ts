@@ -1,5 +1,5 @@
 // What a leader that cannot query its PostgreSQL knows about its synchronous standbys.
-import { containsName } from '../../../election/union.ts';
+import { containsName } from '../../../election/sync-set.ts';
 import type { Lsn } from '../../../model/lsn.ts';
 import type { Memory } from '../../../model/memory.ts';
 import { known } from '../../../model/seen.ts';

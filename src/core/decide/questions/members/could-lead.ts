@@ -1,6 +1,6 @@
 import { reindexBar } from '../../../election/reindex-bar.ts';
 import { bytesBehind, clusterTimeline } from '../../../election/remembered.ts';
-import { containsName, unionOf } from '../../../election/union.ts';
+import { containsName, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView, Member } from '../../../model/cluster.ts';
 import { drawbackOf, needsReindex } from '../../../model/fitness.ts';
 import { LSN_ZERO, type WalPosition } from '../../../model/lsn.ts';
@@ -45,9 +45,9 @@ export function betterOff(ctx: Context, unfit: Unfit): readonly Member[] {
   const fit = members
     .filter((member) => couldLead(ctx, view, member) && hasRoom(ctx, unfit, member))
     .toSorted((a, b) => drawbackOf(a.data) - drawbackOf(b.data));
-  const union = unionOf(view);
-  if (union.length === 0) return fit;
-  const isVoter = ({ name }: Member): boolean => union.some((voter) => voter.toLowerCase() === name.toLowerCase());
+  const syncSet = syncSetOf(view);
+  if (syncSet.length === 0) return fit;
+  const isVoter = ({ name }: Member): boolean => syncSet.some((voter) => voter.toLowerCase() === name.toLowerCase());
   const voting = members.filter((member) => member.name !== ctx.me && isUp(view, member) && isVoter(member));
   return voting.length > view.sync.value.quorum ? fit.filter(isVoter) : [];
 }
@@ -74,7 +74,7 @@ function couldLead(ctx: Context, view: ClusterView, member: Member): boolean {
   const { name, data } = member;
   if (name === ctx.me || !isUp(view, member) || ['primary', 'uninitialized'].includes(data.role)) return false;
   if (isNeverLeader(data.tags) || needsReindex(data) || data.kornak?.unfit !== undefined) return false;
-  if (unionOf(view).length > 0 || streamsClosely(ctx, view, name)) return true;
+  if (syncSetOf(view).length > 0 || streamsClosely(ctx, view, name)) return true;
   return isWithinLag(ctx, view, { timeline: data.timeline, lsn: data.xlogLocation });
 }
 
@@ -108,14 +108,14 @@ function hasRoom(ctx: Context, unfit: Unfit, { data }: Member): boolean {
 /** Whether etcd shows another running member that may acquire the leader lock, so that waiting for it makes sense. */
 export function mayOthersLead({ view, me }: Context): boolean {
   if (view === undefined) return true;
-  const union = unionOf(view);
+  const syncSet = syncSetOf(view);
   return view.members.some(
     ({ name, data }) =>
       name !== me &&
       data.state === 'running' &&
       !isNeverLeader(data.tags) &&
       reindexBar(view, name, data) === undefined &&
-      (union.length === 0 || containsName(union, name) || view.failover.value?.candidate === name),
+      (syncSet.length === 0 || containsName(syncSet, name) || view.failover.value?.candidate === name),
   );
 }
 

@@ -1,5 +1,5 @@
 // Which members are in /sync, are leaving it, or could join it.
-import { containsName, unionOf } from '../../../election/union.ts';
+import { containsName, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView, Member } from '../../../model/cluster.ts';
 import { UPGRADE } from '../../../model/restore.ts';
 import { allowsSite, type SitePolicy, sitePolicyOf } from '../../../model/sites.ts';
@@ -11,12 +11,12 @@ import { LIMITS } from '../../context/limits.ts';
 
 /** An election may rely on this member's data, so the data is kept until the leader has removed the member from /sync. */
 export function isVoter(ctx: Context): boolean {
-  const union = ctx.view === undefined ? [] : unionOf(ctx.view);
-  return union.some((name) => name.toLowerCase() === ctx.me.toLowerCase());
+  const syncSet = ctx.view === undefined ? [] : syncSetOf(ctx.view);
+  return syncSet.some((name) => name.toLowerCase() === ctx.me.toLowerCase());
 }
 
 export function isSpare(view: ClusterView, name: string): boolean {
-  return !containsName(unionOf(view), name);
+  return !containsName(syncSetOf(view), name);
 }
 
 /** The standbys in /sync, if together they have every commit that this member acknowledged. */

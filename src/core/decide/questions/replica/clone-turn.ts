@@ -1,6 +1,6 @@
 // A running standby is a good copy even if it cannot stream, and the primary may be at fault. So while no standby streams, they
 // are cloned one at a time. A member asks for its turn by publishing the repair stage `clone`, as every release does during a clone.
-import { containsName, unionOf } from '../../../election/union.ts';
+import { containsName, syncSetOf } from '../../../election/sync-set.ts';
 import type { Member } from '../../../model/cluster.ts';
 import { lacksSpace, type Reclone } from '../../../model/healing.ts';
 import type { CloneTurn } from '../../../model/memory/repair.ts';
@@ -61,7 +61,7 @@ function noteNosync(ctx: Context, cause: Reclone['cause'], others: readonly Memb
   const isNeeded = config.synchronousMode !== 'off' && config.synchronousModeStrict && !isNeverSync(obs.self.tags);
   if (cause !== 'walRemoved' || !isNeeded || view === undefined) return [];
   return others
-    .filter(({ name, data }) => isNeverSync(data.tags) && !containsName(unionOf(view), name))
+    .filter(({ name, data }) => isNeverSync(data.tags) && !containsName(syncSetOf(view), name))
     .map(({ name }) => mem.cloneTurn?.nosync.find((each) => each.name === name) ?? { name, sinceMs: nowMs });
 }
 

@@ -1,4 +1,4 @@
-import { containsName } from '../../../election/union.ts';
+import { containsName } from '../../../election/sync-set.ts';
 import { leaderMember } from '../../../layout/decode-cluster.ts';
 import { LOGIN_PURPOSES, type LoginTarget } from '../../../model/fitness.ts';
 import type { Observation } from '../../../model/observation.ts';

@@ -1,6 +1,6 @@
 // With `carry_logical_slots`, any consumer can cause the replicas to restart. They do so one at a time, the synchronous standbys
 // last, and each of those only after a spare has replaced it.
-import { containsName } from '../../../election/union.ts';
+import { containsName } from '../../../election/sync-set.ts';
 import type { Member } from '../../../model/cluster.ts';
 import { allowsSite, siteOf, sitePolicyOf } from '../../../model/sites.ts';
 import { isNeverSync } from '../../../model/sync-tags.ts';

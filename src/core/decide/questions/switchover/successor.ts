@@ -1,5 +1,5 @@
 import { compareRanked } from '../../../election/order.ts';
-import { containsName } from '../../../election/union.ts';
+import { containsName } from '../../../election/sync-set.ts';
 import type { FailoverRequest } from '../../../model/cluster.ts';
 import { STOPS_WORKERS_CAPABILITY } from '../../../model/collation-gate.ts';
 import {

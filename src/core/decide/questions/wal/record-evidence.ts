@@ -1,5 +1,5 @@
 // The positions that a leader records in etcd, so that a later loss of WAL can be proven.
-import { containsName } from '../../../election/union.ts';
+import { containsName } from '../../../election/sync-set.ts';
 import { confirmedPosition, highest, isRecordEnd, missedPosition } from '../../../election/wal-evidence.ts';
 import type { ClusterView, WalEvidence } from '../../../model/cluster.ts';
 import { comparePositions, LSN_ZERO, type WalPosition } from '../../../model/lsn.ts';

@@ -2,7 +2,7 @@
 import { slotNameOf } from '../../../basics/slot-name.ts';
 import { probedPosition } from '../../../election/contenders.ts';
 import { clusterTimeline } from '../../../election/remembered.ts';
-import { currentVotes, unionOf } from '../../../election/union.ts';
+import { currentVotes, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView, Member } from '../../../model/cluster.ts';
 import { comparePositions, type WalPosition } from '../../../model/lsn.ts';
 import { known } from '../../../model/seen.ts';
@@ -51,7 +51,7 @@ export function awaitedMembers(ctx: Context, it: Vacant): readonly string[] {
   const unheard = view.members
     .filter((member) => member.name !== ctx.me && mayReport(member) && reportedEnd(ctx, view, member) === undefined)
     .map(({ name }) => name);
-  const awaitsAbsent = waitedMs < LIMITS.absentWalMs && unionOf(view).length > 1;
+  const awaitsAbsent = waitedMs < LIMITS.absentWalMs && syncSetOf(view).length > 1;
   const awaited = awaitsAbsent
     ? [...unheard, ...absentMembers(ctx, view)]
     : unheard.filter((name) => waitedMs < waitLimitMs(ctx, name));

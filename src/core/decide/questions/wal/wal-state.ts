@@ -3,7 +3,7 @@ import type { Problem } from '../../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { slotNameOf } from '../../../basics/slot-name.ts';
 import { holdsEverything } from '../../../election/remembered.ts';
-import { containsName, currentVotes, unionOf } from '../../../election/union.ts';
+import { containsName, currentVotes, syncSetOf } from '../../../election/sync-set.ts';
 import { confirmedPosition, highest, lacksRecord } from '../../../election/wal-evidence.ts';
 import type { ClusterView, KornakCapabilities } from '../../../model/cluster.ts';
 import { hasLostFiles } from '../../../model/fitness.ts';
@@ -26,14 +26,14 @@ export function forcedCandidate(view: ClusterView | undefined): string | undefin
 /** Other members that the last leader knew, and that have no member key. They are named by their slots. */
 export function absentMembers({ me }: Context, view: ClusterView): readonly string[] {
   const present = new Set([me, ...view.members.map(({ name }) => name)].map((name) => slotNameOf(name)));
-  const listed = [...unionOf(view), ...Object.keys(view.failsafe.value ?? {})].map((name) => slotNameOf(name));
+  const listed = [...syncSetOf(view), ...Object.keys(view.failsafe.value ?? {})].map((name) => slotNameOf(name));
   return [...new Set([...listed, ...view.status.retainSlots])].filter((slot) => !present.has(slot));
 }
 
 /** How much longer a leader that lost WAL leaves the lock to the others. There is no limit if /sync names one of them. */
 export function lossWaitMs(ctx: Context): number {
   const { view, config, mem, me, nowMs } = ctx;
-  if (view === undefined || unionOf(view).some((name) => !containsName([me], name))) return Infinity;
+  if (view === undefined || syncSetOf(view).some((name) => !containsName([me], name))) return Infinity;
   const waitMs = config.lastLeaderWaitMs ?? config.primaryStartTimeoutMs;
   const isAlone =
     config.useSlots && view.members.every(({ name }) => name === me) && absentMembers(ctx, view).length === 0;
@@ -48,9 +48,9 @@ export function leadsWithoutDatabase(ctx: Context): boolean {
   const { view, obs, mem, me } = ctx;
   if (obs.postgres.lostFiles?.isOneDatabase !== true || mem.walLoss !== undefined || view === undefined) return false;
   if ((ctx.leader?.name ?? me) !== me || absentMembers(ctx, view).length > 0) return false;
-  const union = unionOf(view);
+  const syncSet = syncSetOf(view);
   return view.members.every(
-    ({ name, data }) => name === me || isNeverLeader(data.tags) || (union.length > 0 && !containsName(union, name)),
+    ({ name, data }) => name === me || isNeverLeader(data.tags) || (syncSet.length > 0 && !containsName(syncSet, name)),
   );
 }
 
@@ -63,13 +63,13 @@ export function leadsDespiteLoss(ctx: Context): boolean {
 export function isInDoubt({ me, mem, config }: Context, view: ClusterView, standby: StandbyStatus): boolean {
   if (config.standbyCluster !== undefined || predatesRestore(view, standby.timeline)) return false;
   if (mem.walLoss !== undefined) return true;
-  if (!containsName(unionOf(view), me) || holdsEverything(view, positionOf(standby))) return false;
+  if (!containsName(syncSetOf(view), me) || holdsEverything(view, positionOf(standby))) return false;
   return standby.mayLackWal === true || mem.walFetch?.term === view.term.revision;
 }
 
 /** A position that this member must reach before it may lead, if it has not. */
 export function shortfallOf(ctx: Context, view: ClusterView, standby: StandbyStatus): WalPosition | undefined {
-  if (!containsName(unionOf(view), ctx.me) || ctx.config.standbyCluster !== undefined || leadsDespiteLoss(ctx))
+  if (!containsName(syncSetOf(view), ctx.me) || ctx.config.standbyCluster !== undefined || leadsDespiteLoss(ctx))
     return undefined;
   const voted = currentVotes(view).find(({ name }) => name === ctx.me)?.position;
   const own = isInDoubt(ctx, view, standby) ? [ctx.mem.flushed, voted] : [];

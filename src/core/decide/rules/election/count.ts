@@ -1,6 +1,6 @@
 import { type Contender, contenders } from '../../../election/contenders.ts';
 import { elect, type ElectionResult } from '../../../election/election.ts';
-import { unionOf } from '../../../election/union.ts';
+import { syncSetOf } from '../../../election/sync-set.ts';
 import type { PeerStatus } from '../../../model/observation.ts';
 import type { Seen } from '../../../model/seen.ts';
 import { failoverPriority } from '../../../model/tags.ts';
@@ -76,7 +76,7 @@ function resultOf(ctx: Context, it: Vacant): ElectionResult {
 
 /** After an outage, a returning candidate must first wait for the last leader's lease to expire. */
 function betterWaitMs(ctx: Context, it: Vacant): number {
-  const startWaitMs = unionOf(it.view).length > 0 ? shortLeaseMs(ctx.config) : lastLeaseMs(ctx, it.view);
+  const startWaitMs = syncSetOf(it.view).length > 0 ? shortLeaseMs(ctx.config) : lastLeaseMs(ctx, it.view);
   return sawLeaderEnd(ctx, it) ? LIMITS.betterWaitMs : LIMITS.betterWaitMs + startWaitMs;
 }
 

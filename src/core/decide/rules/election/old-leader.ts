@@ -1,7 +1,7 @@
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { slotNameOf } from '../../../basics/slot-name.ts';
 import { bytesBehind, holdsEverything, ledLast } from '../../../election/remembered.ts';
-import { containsName, currentVotes, unionOf } from '../../../election/union.ts';
+import { containsName, currentVotes, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView, UnguardedMark } from '../../../model/cluster.ts';
 import type { RemoteServer } from '../../../model/inspection.ts';
 import { comparePositions } from '../../../model/lsn.ts';
@@ -85,8 +85,8 @@ function deadlineAheadMs(ctx: Context, it: Vacant): number {
  * commits later.
  */
 function votesDecide(ctx: Context, view: ClusterView): boolean {
-  const union = unionOf(view);
-  return union.length > 0 && (containsName(union, ctx.me) || view.failover.value?.candidate !== ctx.me);
+  const syncSet = syncSetOf(view);
+  return syncSet.length > 0 && (containsName(syncSet, ctx.me) || view.failover.value?.candidate !== ctx.me);
 }
 
 /** Rule V50. With asynchronous replication, the old leader may accept writes for as long as its lease could have lasted. */
@@ -130,7 +130,7 @@ function lastLeaderWaitMs({ config, me }: Context, { failsafe, status }: Cluster
  */
 export function awaitLastLeader(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
-  if (it === undefined || unionOf(it.view).length > 0 || sawLeaderEnd(ctx, it) || isNamed(ctx, it.view))
+  if (it === undefined || syncSetOf(it.view).length > 0 || sawLeaderEnd(ctx, it) || isNamed(ctx, it.view))
     return undefined;
   const last = it.view.term.value?.name;
   const leftMs = lastLeaderWaitMs(ctx, it.view) - it.waitedMs;

@@ -2,7 +2,7 @@ import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { reindexBar } from '../../../election/reindex-bar.ts';
 import { bytesBehind, clusterTimeline, isOnOldTimeline } from '../../../election/remembered.ts';
-import { containsName, currentVotes, unionOf } from '../../../election/union.ts';
+import { containsName, currentVotes, syncSetOf } from '../../../election/sync-set.ts';
 import type { FailoverRequest } from '../../../model/cluster.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
 import { sizeText } from '../../../model/units.ts';
@@ -63,7 +63,7 @@ function mayLoseUnreplayed(ctx: Context, { view, standby }: Vacant): boolean {
   const request = view.failover.value;
   if (request?.candidate === me) return request.leader === undefined;
   const behind = bytesBehind(view, { timeline: standby.timeline, lsn: standby.replayedLsn });
-  return unionOf(view).length === 0 && behind <= BigInt(config.maximumLagOnFailoverBytes);
+  return syncSetOf(view).length === 0 && behind <= BigInt(config.maximumLagOnFailoverBytes);
 }
 
 /** Rule V60. */
@@ -105,9 +105,9 @@ export function yieldAfterSwitchover(ctx: Context): Ruling | undefined {
  */
 export function yieldToSyncSet(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
-  const union = it === undefined ? [] : unionOf(it.view);
-  if (it === undefined || union.length === 0 || containsName(union, ctx.me)) return undefined;
-  const why = `not acquiring the leader lock: this member is not one of the synchronous members (${union.join(', ')})`;
+  const syncSet = it === undefined ? [] : syncSetOf(it.view);
+  if (it === undefined || syncSet.length === 0 || containsName(syncSet, ctx.me)) return undefined;
+  const why = `not acquiring the leader lock: this member is not one of the synchronous members (${syncSet.join(', ')})`;
   const isOrdered = isNamed(ctx, it.view) && it.view.failover.value?.leader === undefined;
   if (!isOrdered) return { why, wakeInMs: LIMITS.primaryQuietMs };
   const leftMs = LIMITS.outsiderWaitMs - it.waitedMs;
@@ -119,14 +119,14 @@ export function yieldToSyncSet(ctx: Context): Ruling | undefined {
   const mine = currentVotes(it.view).filter((vote) => vote.name === ctx.me);
   return acquireAsWinner(ctx, it, {
     counted: mine,
-    why: `manual failover; commits that exist only on ${union.join(', ')} are lost`,
+    why: `manual failover; commits that exist only on ${syncSet.join(', ')} are lost`,
   });
 }
 
 /** Rule V70. */
 export function yieldIfLagging(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
-  if (it === undefined || unionOf(it.view).length > 0 || isNamed(ctx, it.view)) return undefined;
+  if (it === undefined || syncSetOf(it.view).length > 0 || isNamed(ctx, it.view)) return undefined;
   const behind = bytesBehind(it.view, positionOf(it.standby));
   if (behind <= BigInt(ctx.config.maximumLagOnFailoverBytes) || leadsDespiteLoss(ctx)) return undefined;
   return {

@@ -1,4 +1,4 @@
-import { containsName, unionOf } from '../../../election/union.ts';
+import { containsName, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
@@ -47,8 +47,8 @@ export function awaitBackoff(ctx: Context): Ruling | undefined {
 function isVoteNeeded(view: ClusterView, me: string): boolean {
   const candidate = view.failover.value?.candidate;
   if (candidate !== undefined) return candidate === me || view.sync.value.quorum > 0;
-  const union = unionOf(view);
-  return union.length === 0 || containsName(union, me);
+  const syncSet = syncSetOf(view);
+  return syncSet.length === 0 || containsName(syncSet, me);
 }
 
 /** Rule V08. A member that has not voted can follow the successor with one reload, and without a write to etcd. */

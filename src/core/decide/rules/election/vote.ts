@@ -1,6 +1,6 @@
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { bytesBehind, wasPutBack } from '../../../election/remembered.ts';
-import { currentVotes, unionOf } from '../../../election/union.ts';
+import { currentVotes, syncSetOf } from '../../../election/sync-set.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import { comparePositions, positionToText } from '../../../model/lsn.ts';
 import type { Suspicion } from '../../../model/memory/election.ts';
@@ -77,7 +77,7 @@ export function replayLocalWal(ctx: Context): Ruling | undefined {
  */
 export function withholdRolledBack(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
-  if (it === undefined || unionOf(it.view).length === 0 || it.view.failover.value?.candidate === ctx.me)
+  if (it === undefined || syncSetOf(it.view).length === 0 || it.view.failover.value?.candidate === ctx.me)
     return undefined;
   if (leadsDespiteLoss(ctx) || (forcedCandidate(it.view) !== undefined && ctx.mem.walLoss !== undefined))
     return undefined;

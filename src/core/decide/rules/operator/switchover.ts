@@ -1,6 +1,6 @@
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import type { Problem } from '../../../../errors/problem.ts';
-import { containsName, unionOf } from '../../../election/union.ts';
+import { containsName, syncSetOf } from '../../../election/sync-set.ts';
 import type { FailoverRequest, SyncState } from '../../../model/cluster.ts';
 import { type Lsn, lsnToText } from '../../../model/lsn.ts';
 import type { Switchover } from '../../../model/memory/operator.ts';
@@ -180,8 +180,8 @@ function positionsOf(ctx: Context, name: string): readonly Pick<PeerStatus, 'tim
 
 /** The members to check for the shutdown checkpoint. Those that have it form /sync when the leader lock is released. */
 function possibleSuccessors(ctx: Context, { candidate, standbys = [] }: Switchover): readonly string[] {
-  const union = ctx.view === undefined ? [] : unionOf(ctx.view);
-  return [...new Set([candidate, ...standbys, ...union])].filter((name) => name !== ctx.me).toSorted();
+  const syncSet = ctx.view === undefined ? [] : syncSetOf(ctx.view);
+  return [...new Set([candidate, ...standbys, ...syncSet])].filter((name) => name !== ctx.me).toSorted();
 }
 
 /** A future synchronous standby has not reported the shutdown checkpoint yet, and still has time to. */

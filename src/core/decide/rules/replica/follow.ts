@@ -1,4 +1,4 @@
-import { containsName } from '../../../election/union.ts';
+import { containsName } from '../../../election/sync-set.ts';
 import type { FollowTarget } from '../../../model/job.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import type { Memory } from '../../../model/memory.ts';

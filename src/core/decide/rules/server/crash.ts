@@ -1,7 +1,7 @@
 // The primary has crashed under synchronous replication. A standby that has every commit can serve sooner than a
 // restart with crash recovery.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
-import { unionOf } from '../../../election/union.ts';
+import { syncSetOf } from '../../../election/sync-set.ts';
 import { releaseStep } from '../../actions/release.ts';
 import { type Context, controlOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
@@ -106,7 +106,7 @@ export function awaitPromotion(ctx: Context): Ruling | undefined {
   if (control === undefined || view === undefined || ctx.held !== undefined || mem.goneMs === undefined)
     return undefined;
   const leftMs = Math.min(mem.standAsideUntilMs, mem.goneMs + LIMITS.crashAsideMs) - nowMs;
-  if (leftMs <= 0 || unionOf(view).length === 0 || !isHandoverEnabled(ctx, control) || !allowsHandover(ctx))
+  if (leftMs <= 0 || syncSetOf(view).length === 0 || !isHandoverEnabled(ctx, control) || !allowsHandover(ctx))
     return undefined;
   if (mayBeNeededAsStandby(ctx)) return undefined;
   return { why: 'letting a standby take over before running crash recovery', wakeInMs: leftMs };

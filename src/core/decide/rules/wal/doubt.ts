@@ -1,6 +1,6 @@
 // A member whose WAL is in doubt completes it from the others before it votes (docs/adr/0040-elections-count-readable-wal.md).
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
-import { containsName, currentVotes, unionOf } from '../../../election/union.ts';
+import { containsName, currentVotes, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
 import type { FollowTarget } from '../../../model/job.ts';
 import { comparePositions, positionToText, type WalPosition } from '../../../model/lsn.ts';
@@ -193,7 +193,7 @@ export function withholdVote(ctx: Context): Ruling | undefined {
     needed !== undefined &&
     currentVotes(it.view).some(
       ({ name, position }) =>
-        name !== ctx.me && containsName(unionOf(it.view), name) && comparePositions(position, needed) >= 0,
+        name !== ctx.me && containsName(syncSetOf(it.view), name) && comparePositions(position, needed) >= 0,
     );
   return isCovered ? undefined : waitWhileShort(ctx, it);
 }

@@ -1,6 +1,6 @@
 // A check of the WAL that cannot run is no pass (docs/adr/0039-check-wal-before-recovery.md).
 import { probedPosition } from '../../../election/contenders.ts';
-import { containsName } from '../../../election/union.ts';
+import { containsName } from '../../../election/sync-set.ts';
 import { hasWalCheckFailed } from '../../../model/memory/wal.ts';
 import { waitsForStandby } from '../../../sync/waiting-commits.ts';
 import { releaseStep } from '../../actions/release.ts';

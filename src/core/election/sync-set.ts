@@ -5,8 +5,10 @@ export function currentVotes(view: ClusterView): readonly Vote[] {
   return view.votes.filter((vote) => vote.term === view.term.revision);
 }
 
-/** The leader and standbys in /sync, which together have every acknowledged commit. Empty without synchronous replication. */
-export function unionOf(view: { readonly sync: { readonly value: ClusterView['sync']['value'] } }): readonly string[] {
+/** The sync set: the leader and standbys in /sync, which together have every acknowledged commit. Empty without synchronous replication. */
+export function syncSetOf(view: {
+  readonly sync: { readonly value: ClusterView['sync']['value'] };
+}): readonly string[] {
   const { leader, voters } = view.sync.value;
   return leader === undefined ? [] : [...new Set([leader, ...voters])];
 }
