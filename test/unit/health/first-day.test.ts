@@ -23,7 +23,9 @@ const adviceOf = (alert, change) => JSON.stringify(CONDITIONS[alert].detect(snap
 
 test("the advice for a second repository's first backup names that repository", () => {
   const empty = { ...emptyStatus('a'), configured: true, problems: [BACKUP_ERRORS.noBackup()] };
-  expect(adviceOf('backup_problem', { backup: { second: empty } })).toContain('backup create --repo second');
+  const advice = adviceOf('backup_problem', { backup: { second: empty } });
+  expect(advice).toContain('backup create --repo second');
+  expect(advice).not.toMatch(/backup create(?! (\w+ )?--repo second)/);
   expect(adviceOf('backup_problem', { backup: empty })).not.toContain('--repo');
 });
 
