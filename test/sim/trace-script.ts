@@ -4,20 +4,23 @@ import { Cluster } from '../../sim/cluster/cluster.ts';
 import type { SimMember } from '../../sim/cluster/member.ts';
 import { damage } from '../../sim/fault/damaged-wal.ts';
 import { bothWays, cutLinks } from '../../sim/fault/strike.ts';
+import { HEALTH_STRIKES } from '../../sim/fault/strike-health.ts';
+import type { Decide } from '../../sim/mutant/mutant.ts';
 import type { Options } from '../../sim/options.ts';
 import { advance } from '../../sim/run.ts';
 import { optionsOf } from '../../sim/swarm.ts';
 import { Chance } from '../../sim/time/chance.ts';
-import { RULES } from '../../src/core/decide/rules/priority.ts';
+import type { Rule } from '../../src/core/decide/context/ruling.ts';
+import { updateMemory } from '../../src/core/decide/memory/update.ts';
+import { firstMatch } from '../../src/core/decide/rules/priority.ts';
 
 const SEED = 1;
 const HEALTHY_WITHIN_S = 120;
-const TITLES = new Map<string, string>(RULES.map(({ id, title }) => [id, title]));
-/** The rules that change a leader or repair a member. Waiting for a job, and routine work, are left out. */
-const SHOWN_RULE = /^([DKLSV]\d\d|R10|R12|R15|R20|R22|R40)$/;
+/** Waiting for a job, and routine work, are left out. */
+const SHOWN_RULE = /^([DFHKLSUVY]\d\d|R10|R12|R15|R20|R22|R40)$/;
 
 /** Three members on a fast network, where nothing fails by chance. */
-function calmOptions(isSynchronous: boolean): Options {
+function calmOptions(isSynchronous: boolean, isFailsafe: boolean): Options {
   const base = optionsOf(SEED);
   return {
     ...base,
@@ -26,7 +29,7 @@ function calmOptions(isSynchronous: boolean): Options {
     synchronousNodeCount: 1,
     isQuorum: false,
     isStrict: false,
-    isFailsafe: false,
+    isFailsafe,
     isLeaseDefault: true,
     isBootstrapAsked: false,
     maximumLagBytes: 1_048_576,
@@ -61,9 +64,21 @@ class TracedCluster {
   private readonly cluster: Cluster;
   /** By their names in the trace, which follow their first roles. */
   private readonly members = new Map<string, SimMember>();
+  private readonly decided: { readonly member: string; readonly rule: Rule }[] = [];
+  private readonly repairs: ((() => void) | undefined)[] = [];
 
-  constructor(isSynchronous: boolean) {
-    this.cluster = new Cluster(calmOptions(isSynchronous), { isTraced: true, mutant: undefined });
+  constructor(options: Options) {
+    const mutant = { name: 'traced', without: 'nothing', decide: (decide: Decide) => this.recording(decide) };
+    this.cluster = new Cluster(options, { isTraced: false, mutant });
+  }
+
+  /** A decision names only an id, which several rules may share. */
+  private recording(decide: Decide): Decide {
+    return (observation, memory) => {
+      const { rule } = firstMatch(updateMemory(observation, memory).ctx);
+      if (SHOWN_RULE.test(rule.id)) this.decided.push({ member: observation.self.name, rule });
+      return decide(observation, memory);
+    };
   }
 
   async start(): Promise<readonly string[]> {
@@ -74,31 +89,38 @@ class TracedCluster {
       member === cluster.leader() ? 2 : Number(cluster.ledger.sync.voters.includes(member.name));
     for (const member of cluster.members.toSorted((a, b) => rank(b) - rank(a)))
       this.members.set(`pg${this.members.size + 1}`, member);
-    cluster.trace.lines.length = 0;
+    this.decided.length = 0;
     return [this.roles()];
   }
 
   /** Lets time pass, and returns the rules that decided on each member, in the order of their first use. */
   async run(length: string): Promise<readonly string[]> {
     await (length === 'until-healthy' ? this.runUntilHealthy() : this.runFor(Number.parseFloat(length)));
-    const log = this.cluster.trace.lines.splice(0).map((line) => line.trim().split(/ +/));
+    const log = this.decided.splice(0);
     const decisions = [...this.members].flatMap(([alias, { name }]) => {
-      const rules = log.flatMap(([, who, rule = '']) => (who === name && SHOWN_RULE.test(rule) ? [rule] : []));
-      return [...new Set(rules)].map((rule) => `${alias} ${rule} ${TITLES.get(rule)}`);
+      const rules = log.filter(({ member }) => member === name).map(({ rule }) => rule);
+      return [...new Set(rules)].map(({ id, title }) => `${alias} ${id} ${title}`);
     });
     return [...decisions, this.roles()];
   }
 
   act(command: string, [name = '', other = '']: readonly string[]): void {
     const { cluster } = this;
-    const member = this.member(name);
+    const member = (): SimMember => this.member(name);
+    const etcdLinks = cluster.members.flatMap((each) => bothWays(each.name, 'store'));
     const actions: Readonly<Record<string, () => unknown>> = {
-      'power-off': () => cluster.crash(member),
-      'power-on': () => cluster.boot(member),
-      'cut-link': () => cutLinks({ cluster }, bothWays(member.name, this.member(other).name)),
-      'switchover-to': () => cluster.operator.switchoverTo(member.name),
-      'crash-backend': () => crashBackend(member),
-      'truncate-wal': () => this.truncateWal(member),
+      'power-off': () => cluster.crash(member()),
+      'power-on': () => cluster.boot(member()),
+      'cut-link': () => this.repairs.push(cutLinks({ cluster }, bothWays(member().name, this.member(other).name))),
+      'cut-etcd': () => this.repairs.push(cutLinks({ cluster }, etcdLinks)),
+      'fill-disk': () => this.repairs.push(HEALTH_STRIKES['disk-full']({ cluster, victim: member() })),
+      'hang-postmaster': () => HEALTH_STRIKES['postmaster-hang']({ cluster, victim: member() }),
+      repair: () => this.repairs.splice(0).forEach((repair) => repair?.()),
+      pause: () => cluster.operator.pause(true),
+      resume: () => cluster.operator.pause(false),
+      'switchover-to': () => cluster.operator.switchoverTo(member().name),
+      'crash-backend': () => crashBackend(member()),
+      'truncate-wal': () => this.truncateWal(member()),
     };
     const action = actions[command];
     if (action === undefined) throw new Error(`unknown command "${command}"`);
@@ -159,8 +181,8 @@ export async function replayTrace(text: string): Promise<string> {
     lines.push(line);
     if (line === '' || line.startsWith('#')) continue;
     const [command = '', ...args] = line.split(' ');
-    if (/^start a?synchronous$/.test(line)) {
-      cluster = new TracedCluster(args[0] === 'synchronous');
+    if (/^start a?synchronous( failsafe)?$/.test(line)) {
+      cluster = new TracedCluster(calmOptions(args[0] === 'synchronous', args[1] === 'failsafe'));
       print(await cluster.start());
     } else if (cluster === undefined) throw new Error('begin with "start synchronous" or "start asynchronous"');
     else if (command === 'run') print(await cluster.run(args.join(' ')));
