@@ -20,23 +20,69 @@ import { isVoter } from '../../questions/members/sync-standbys.ts';
 import { cloneSource, copyMethods } from '../../questions/replica/clone-source.ts';
 import { isSystemId } from '../../questions/server/system-id.ts';
 
-function requestId(ctx: Context): number | undefined {
-  return ctx.obs.requests.find((request) => request.kind === 'bootstrap')?.id ?? ctx.mem.bootstrapRequest;
+function isMine(ctx: Context): boolean {
+  return ctx.view?.initialize.value === '' && ctx.view.bootstrapper === ctx.me;
 }
 
-/** Rule B10. Refuses `kornakctl bootstrap` when the cluster or local data already exists. */
-export function refuseRequest(ctx: Context): Ruling | undefined {
-  const request = ctx.obs.requests.find((item) => item.kind === 'bootstrap');
-  if (request === undefined || ctx.view === undefined) return undefined;
-  const isInProgress = isMine(ctx) || ctx.obs.postgres.data.kind === 'cluster';
-  if (ctx.mem.bootstrapRequest === request.id && isInProgress) return undefined;
-  const problem = refusal(ctx);
-  if (problem === undefined) return undefined;
+/** A cluster restored from a backup may be on a later timeline. No other member has that timeline. */
+function firstLock(ctx: Context, view: ClusterView, timeline: number): Ruling {
+  const takeOver = { ...takeOverOf(ctx, view), timeline };
   return {
-    why: `bootstrap refused: ${problem.message}`,
-    problem,
-    steps: [{ kind: 'answer', requestId: request.id, ok: false, text: withHint(problem) }],
-    memory: { bootstrapRequest: undefined },
+    why: 'initialized a new cluster; acquiring the leader lock',
+    level: 'DEBUG',
+    steps: [{ kind: 'takeKey', takeOver }],
+    events: [{ kind: 'leader.acquired', text: `${ctx.me} initialized a new cluster and is acquiring the leader lock` }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/**
+ * Rule F07. Clients may have connected during post_bootstrap, so that server becomes the primary without a restart. No other member
+ * can lead while this one holds /initialize, and the transaction for the lock compares that key.
+ */
+export function keepBootstrapServer(ctx: Context): Ruling | undefined {
+  const { view, primary, obs } = ctx;
+  const server = ctx.mem.bootstrapServer;
+  if (server === undefined || server.pid !== obs.postgres.postmaster?.pid || obs.lease.kind !== 'none')
+    return undefined;
+  if (ctx.nowMs - server.sinceMs > LIMITS.firstLockMs || !isMine(ctx) || ctx.leader !== undefined) return undefined;
+  if (view === undefined || primary === undefined)
+    return { why: 'initialized a new cluster; waiting for PostgreSQL to respond', wakeInMs: LIMITS.paceMs };
+  const lock = firstLock(ctx, view, primary.timeline);
+  // The settings may have changed while the bootstrap was running.
+  const apply = { kind: 'applySettings', settings: settingsWith(ctx, undefined) } as const;
+  return missingConfigWrite(ctx) ?? { ...lock, steps: [apply, ...(lock.steps ?? [])], memory: settingsGiven(ctx) };
+}
+
+/** A read can fail for a moment, and waiting longer is still best if no other member could take over. */
+function mayBecomeReadable(ctx: Context): boolean {
+  const { mem, nowMs, config } = ctx;
+  return nowMs - (mem.dataUnreadableMs ?? nowMs) < config.healthTimeoutMs || !isFailoverPossible(ctx);
+}
+
+/** Rule B05. A leader without data would otherwise block a failover for as long as a start may take. */
+export function releaseLock(ctx: Context): Ruling | undefined {
+  const { data, postmaster } = ctx.obs.postgres;
+  if (ctx.held === undefined || postmaster !== undefined || ctx.view === undefined) return undefined;
+  // A standby leader clones the remote cluster, as any other member in its place would have to.
+  if (data.kind === 'empty' && leadsStandby(ctx)) return undefined;
+  if (data.kind === 'unfinished' && leadsStandby(ctx)) return undefined;
+  if (data.kind === 'cluster' || (data.kind === 'unreadable' && mayBecomeReadable(ctx))) return undefined;
+  const problem = REPLICATION_ERRORS.leaderHasNoData({
+    state: data.kind === 'foreign' ? 'not a PostgreSQL cluster' : data.kind,
+  });
+  return {
+    ...asDebug(problem),
+    steps: [releaseStep(ctx, ctx.held.term, undefined)],
+    events: [
+      {
+        kind: 'leader.released',
+        text: `${ctx.me} is releasing the leader lock: ${problem.message}`,
+        level: 'ERROR',
+        problem,
+        evidence: { data: data.kind },
+      },
+    ],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -63,6 +109,23 @@ function refusalByData(ctx: Context): Problem | undefined {
   return undefined;
 }
 
+/** Rule B10. Refuses `kornakctl bootstrap` when the cluster or local data already exists. */
+export function refuseRequest(ctx: Context): Ruling | undefined {
+  const request = ctx.obs.requests.find((item) => item.kind === 'bootstrap');
+  if (request === undefined || ctx.view === undefined) return undefined;
+  const isInProgress = isMine(ctx) || ctx.obs.postgres.data.kind === 'cluster';
+  if (ctx.mem.bootstrapRequest === request.id && isInProgress) return undefined;
+  const problem = refusal(ctx);
+  if (problem === undefined) return undefined;
+  return {
+    why: `bootstrap refused: ${problem.message}`,
+    problem,
+    steps: [{ kind: 'answer', requestId: request.id, ok: false, text: withHint(problem) }],
+    memory: { bootstrapRequest: undefined },
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
 /** Rule B20. */
 export function reportRunning(ctx: Context): Ruling | undefined {
   const id = ctx.mem.bootstrapRequest;
@@ -75,10 +138,6 @@ export function reportRunning(ctx: Context): Ruling | undefined {
     memory: { bootstrapRequest: undefined },
     wakeInMs: 0,
   };
-}
-
-function isMine(ctx: Context): boolean {
-  return ctx.view?.initialize.value === '' && ctx.view.bootstrapper === ctx.me;
 }
 
 /** An agent that exits during a bootstrap leaves its temporary server running. */
@@ -148,34 +207,8 @@ export function acquireFirstLock(ctx: Context): Ruling | undefined {
   return firstLock(ctx, ctx.view, data.control.checkpointTimeline);
 }
 
-/**
- * Rule F07. Clients may have connected during post_bootstrap, so that server becomes the primary without a restart. No other member
- * can lead while this one holds /initialize, and the transaction for the lock compares that key.
- */
-export function keepBootstrapServer(ctx: Context): Ruling | undefined {
-  const { view, primary, obs } = ctx;
-  const server = ctx.mem.bootstrapServer;
-  if (server === undefined || server.pid !== obs.postgres.postmaster?.pid || obs.lease.kind !== 'none')
-    return undefined;
-  if (ctx.nowMs - server.sinceMs > LIMITS.firstLockMs || !isMine(ctx) || ctx.leader !== undefined) return undefined;
-  if (view === undefined || primary === undefined)
-    return { why: 'initialized a new cluster; waiting for PostgreSQL to respond', wakeInMs: LIMITS.paceMs };
-  const lock = firstLock(ctx, view, primary.timeline);
-  // The settings may have changed while the bootstrap was running.
-  const apply = { kind: 'applySettings', settings: settingsWith(ctx, undefined) } as const;
-  return missingConfigWrite(ctx) ?? { ...lock, steps: [apply, ...(lock.steps ?? [])], memory: settingsGiven(ctx) };
-}
-
-/** A cluster restored from a backup may be on a later timeline. No other member has that timeline. */
-function firstLock(ctx: Context, view: ClusterView, timeline: number): Ruling {
-  const takeOver = { ...takeOverOf(ctx, view), timeline };
-  return {
-    why: 'initialized a new cluster; acquiring the leader lock',
-    level: 'DEBUG',
-    steps: [{ kind: 'takeKey', takeOver }],
-    events: [{ kind: 'leader.acquired', text: `${ctx.me} initialized a new cluster and is acquiring the leader lock` }],
-    wakeInMs: LIMITS.paceMs,
-  };
+function requestId(ctx: Context): number | undefined {
+  return ctx.obs.requests.find((request) => request.kind === 'bootstrap')?.id ?? ctx.mem.bootstrapRequest;
 }
 
 /** The member that initializes a cluster becomes its leader, so it needs a working watchdog if one is required. */
@@ -215,24 +248,6 @@ function isToClone({ obs, view, leader, me }: Context): boolean {
 export function leaveSync(ctx: Context): Ruling | undefined {
   if (!isToClone(ctx) || !isVoter(ctx)) return undefined;
   return leaveSyncForRepair(ctx, 'the data directory is empty');
-}
-
-/** Rule B70. */
-export function clone(ctx: Context): Ruling | undefined {
-  const { leader, view, mem } = ctx;
-  if (!isToClone(ctx) || view === undefined || leader === undefined) return undefined;
-  const from = cloneSource(ctx, leader.name);
-  if (!isLeaderSource(ctx) || from === undefined)
-    return {
-      why: `waiting for leader ${leader.name} to accept connections before cloning`,
-      wakeInMs: LIMITS.primaryQuietMs,
-    };
-  if (ctx.nowMs < mem.holdOffMs)
-    return { why: 'the last clone failed; waiting to retry', wakeInMs: mem.holdOffMs - ctx.nowMs };
-  return (
-    awaitSlot(ctx, leader.name, view) ??
-    startClone(ctx, isSlotReported(ctx, view) ? from : { ...from, slot: undefined })
-  );
 }
 
 /** Whether /status lists this member's slot. It does not for a `nostream` member, or if another member keeps the slot. */
@@ -277,6 +292,24 @@ function startClone(ctx: Context, from: FollowTarget): Ruling {
       ),
     ],
   };
+}
+
+/** Rule B70. */
+export function clone(ctx: Context): Ruling | undefined {
+  const { leader, view, mem } = ctx;
+  if (!isToClone(ctx) || view === undefined || leader === undefined) return undefined;
+  const from = cloneSource(ctx, leader.name);
+  if (!isLeaderSource(ctx) || from === undefined)
+    return {
+      why: `waiting for leader ${leader.name} to accept connections before cloning`,
+      wakeInMs: LIMITS.primaryQuietMs,
+    };
+  if (ctx.nowMs < mem.holdOffMs)
+    return { why: 'the last clone failed; waiting to retry', wakeInMs: mem.holdOffMs - ctx.nowMs };
+  return (
+    awaitSlot(ctx, leader.name, view) ??
+    startClone(ctx, isSlotReported(ctx, view) ? from : { ...from, slot: undefined })
+  );
 }
 
 /**
@@ -343,37 +376,4 @@ export function waitForCluster(ctx: Context): Ruling | undefined {
       ? ' (there is no bootstrap section; run "kornakctl bootstrap" to create the cluster)'
       : '';
   return { why: `waiting for ${who}${hint}` };
-}
-
-/** A read can fail for a moment, and waiting longer is still best if no other member could take over. */
-function mayBecomeReadable(ctx: Context): boolean {
-  const { mem, nowMs, config } = ctx;
-  return nowMs - (mem.dataUnreadableMs ?? nowMs) < config.healthTimeoutMs || !isFailoverPossible(ctx);
-}
-
-/** Rule B05. A leader without data would otherwise block a failover for as long as a start may take. */
-export function releaseLock(ctx: Context): Ruling | undefined {
-  const { data, postmaster } = ctx.obs.postgres;
-  if (ctx.held === undefined || postmaster !== undefined || ctx.view === undefined) return undefined;
-  // A standby leader clones the remote cluster, as any other member in its place would have to.
-  if (data.kind === 'empty' && leadsStandby(ctx)) return undefined;
-  if (data.kind === 'unfinished' && leadsStandby(ctx)) return undefined;
-  if (data.kind === 'cluster' || (data.kind === 'unreadable' && mayBecomeReadable(ctx))) return undefined;
-  const problem = REPLICATION_ERRORS.leaderHasNoData({
-    state: data.kind === 'foreign' ? 'not a PostgreSQL cluster' : data.kind,
-  });
-  return {
-    ...asDebug(problem),
-    steps: [releaseStep(ctx, ctx.held.term, undefined)],
-    events: [
-      {
-        kind: 'leader.released',
-        text: `${ctx.me} is releasing the leader lock: ${problem.message}`,
-        level: 'ERROR',
-        problem,
-        evidence: { data: data.kind },
-      },
-    ],
-    wakeInMs: LIMITS.paceMs,
-  };
 }

@@ -21,6 +21,30 @@ function isBlank({ initialize, term, leader, sync }: ClusterView): boolean {
   return leader === undefined && initialize.revision === 0 && term.revision === 0 && sync.revision === 0;
 }
 
+function objection(ctx: Context, view: ClusterView): Problem | undefined {
+  const theirs = view.initialize.value;
+  const isOther = theirs === '' || (isSystemId(theirs) && theirs !== (localSystemId(ctx) ?? theirs));
+  if (isOther) return REPLICATION_ERRORS.takeoverWrongScope({ scope: ctx.obs.self.scope });
+  if (!isBlank(view) || ctx.mem.lastConfig !== undefined) return undefined;
+  if (ctx.config.standbyCluster !== undefined) return ctx.primary && REPLICATION_ERRORS.takeoverOfPrimary();
+  const lack = watchdogLacks(ctx);
+  if (ctx.primary !== undefined && lack !== undefined)
+    return REPLICATION_ERRORS.takeoverNeedsWatchdog({ detail: lack });
+  return ctx.standby && REPLICATION_ERRORS.takeoverOfStandby();
+}
+
+/** Rule F04. */
+export function refuseServer(ctx: Context): Ruling | undefined {
+  if (!isUnmanaged(ctx)) return undefined;
+  const isStopped = ctx.mem.lastConfig === undefined && ctx.obs.requests.some(({ kind }) => kind === 'shutdown');
+  if (isStopped) {
+    const why = 'shutting down before taking over PostgreSQL; it was left running';
+    return { why, steps: [{ kind: 'exit', code: 0, why }] };
+  }
+  const problem = ctx.view && objection(ctx, ctx.view);
+  return problem && { ...asError(problem), steps: [{ kind: 'exit', code: 1, why: withHint(problem) }] };
+}
+
 /** Rule F05. */
 export function waitBeforeTakeover(ctx: Context): Ruling | undefined {
   const { view, mem, obs } = ctx;
@@ -47,28 +71,4 @@ export function takeOverPrimary(ctx: Context): Ruling | undefined {
     ],
     wakeInMs: LIMITS.paceMs,
   };
-}
-
-function objection(ctx: Context, view: ClusterView): Problem | undefined {
-  const theirs = view.initialize.value;
-  const isOther = theirs === '' || (isSystemId(theirs) && theirs !== (localSystemId(ctx) ?? theirs));
-  if (isOther) return REPLICATION_ERRORS.takeoverWrongScope({ scope: ctx.obs.self.scope });
-  if (!isBlank(view) || ctx.mem.lastConfig !== undefined) return undefined;
-  if (ctx.config.standbyCluster !== undefined) return ctx.primary && REPLICATION_ERRORS.takeoverOfPrimary();
-  const lack = watchdogLacks(ctx);
-  if (ctx.primary !== undefined && lack !== undefined)
-    return REPLICATION_ERRORS.takeoverNeedsWatchdog({ detail: lack });
-  return ctx.standby && REPLICATION_ERRORS.takeoverOfStandby();
-}
-
-/** Rule F04. */
-export function refuseServer(ctx: Context): Ruling | undefined {
-  if (!isUnmanaged(ctx)) return undefined;
-  const isStopped = ctx.mem.lastConfig === undefined && ctx.obs.requests.some(({ kind }) => kind === 'shutdown');
-  if (isStopped) {
-    const why = 'shutting down before taking over PostgreSQL; it was left running';
-    return { why, steps: [{ kind: 'exit', code: 0, why }] };
-  }
-  const problem = ctx.view && objection(ctx, ctx.view);
-  return problem && { ...asError(problem), steps: [{ kind: 'exit', code: 1, why: withHint(problem) }] };
 }

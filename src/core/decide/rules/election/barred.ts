@@ -15,6 +15,16 @@ export function obeyNofailover(ctx: Context): Ruling | undefined {
   return { why: 'following a different leader because I am not allowed to promote', wakeInMs: LIMITS.primaryQuietMs };
 }
 
+/** Rule V40. */
+export function requireSystemId(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || isSystemId(it.view.initialize.value)) return undefined;
+  return {
+    why: 'the cluster has no leader, and /initialize in etcd has no system identifier',
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
+}
+
 /** Rule V45. Without a valid /sync, only the last leader certainly has every acknowledged commit. It rewrites /sync once it leads. */
 export function requireValidSync(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
@@ -25,14 +35,12 @@ export function requireValidSync(ctx: Context): Ruling | undefined {
   return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-/** Rule V40. */
-export function requireSystemId(ctx: Context): Ruling | undefined {
-  const it = vacant(ctx);
-  if (it === undefined || isSystemId(it.view.initialize.value)) return undefined;
-  return {
-    why: 'the cluster has no leader, and /initialize in etcd has no system identifier',
-    wakeInMs: LIMITS.primaryQuietMs,
-  };
+/** The leader may be running on grants from members that cannot be identified. Only that leader itself may acquire the lock. */
+function unreadableMap(ctx: Context, { term }: ClusterView): Ruling | undefined {
+  const last = term.value?.name;
+  if (!ctx.config.failsafeMode) return undefined;
+  const problem = HA_ERRORS.failsafeKeyUnreadable({ lastLeader: last ?? 'the last leader' });
+  return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
 /** Rule V47. A member that the last leader did not ask for grants must not lead, because that leader may still be running. */
@@ -44,14 +52,6 @@ export function requireListing(ctx: Context): Ruling | undefined {
   const listed = failsafeListed(ctx);
   if (listed === undefined || listed.has(ctx.me)) return undefined;
   return { why: unlistedText([...listed]), wakeInMs: LIMITS.primaryQuietMs };
-}
-
-/** The leader may be running on grants from members that cannot be identified. Only that leader itself may acquire the lock. */
-function unreadableMap(ctx: Context, { term }: ClusterView): Ruling | undefined {
-  const last = term.value?.name;
-  if (!ctx.config.failsafeMode) return undefined;
-  const problem = HA_ERRORS.failsafeKeyUnreadable({ lastLeader: last ?? 'the last leader' });
-  return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
 /** Rule V46. In maintenance mode only a requested candidate may lead. The other members only vote. */

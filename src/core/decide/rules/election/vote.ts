@@ -22,23 +22,6 @@ function isCutOff(ctx: Context, { receiverRuns, upstream }: StandbyStatus): bool
   return ctx.mem.isCutOff && !receiverRuns && upstream === undefined;
 }
 
-/** Rule V10. */
-export function stopReceiver(ctx: Context): Ruling | undefined {
-  const it = vacant(ctx);
-  if (it === undefined || isCutOff(ctx, it.standby)) return undefined;
-  const cause =
-    it.suspicion === undefined ? 'the cluster has no leader' : `leader ${it.suspicion.leader} is unresponsive`;
-  const event = it.suspicion === undefined ? goneEvent(ctx) : suspectedEvent(it.suspicion);
-  return {
-    why: `${cause}; stopping the WAL receiver so that the old primary cannot get further commits acknowledged`,
-    level: 'DEBUG',
-    steps: [cutOffForElection(ctx)],
-    // After V07, the suspicion has already been reported.
-    events: it.suspicion?.catchUp === undefined ? [event] : [],
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
 function goneEvent({ obs }: Context): EventDraft {
   const { previous, manner } = obs.vacancy ?? {};
   const whose = previous === undefined ? '' : ` of ${previous.name}`;
@@ -56,6 +39,23 @@ function suspectedEvent({ leader, term, why, sinceMs, heardMs }: Suspicion): Eve
     text: `${why}; starting a leader election`,
     level: 'WARNING',
     evidence: { leader, reign: term, silentMs: Math.round(sinceMs - heardMs) },
+  };
+}
+
+/** Rule V10. */
+export function stopReceiver(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || isCutOff(ctx, it.standby)) return undefined;
+  const cause =
+    it.suspicion === undefined ? 'the cluster has no leader' : `leader ${it.suspicion.leader} is unresponsive`;
+  const event = it.suspicion === undefined ? goneEvent(ctx) : suspectedEvent(it.suspicion);
+  return {
+    why: `${cause}; stopping the WAL receiver so that the old primary cannot get further commits acknowledged`,
+    level: 'DEBUG',
+    steps: [cutOffForElection(ctx)],
+    // After V07, the suspicion has already been reported.
+    events: it.suspicion?.catchUp === undefined ? [event] : [],
+    wakeInMs: LIMITS.paceMs,
   };
 }
 
@@ -86,22 +86,6 @@ export function withholdRolledBack(ctx: Context): Ruling | undefined {
   return { why: problem.message, level: 'ERROR', problem, wakeInMs: LIMITS.primaryQuietMs };
 }
 
-/** Rule V30. The vote is not updated as replay advances: each write would fail the takeover that counts it. */
-export function publishVote(ctx: Context): Ruling | undefined {
-  const it = vacant(ctx);
-  if (it === undefined) return undefined;
-  const { term, position, readiness } = ownVote(it);
-  const current = currentVotes(it.view).find((item) => item.name === ctx.me);
-  if (current !== undefined && comparePositions(current.position, position) === 0 && !ctx.obs.unsettled.has('vote'))
-    return undefined;
-  return {
-    why: `leader election: stopped receiving WAL; voting with position ${positionToText(position)}`,
-    steps: [{ kind: 'putVote', term, position, readiness }],
-    memory: { vote: { term, position } },
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
 /**
  * Rule V28. Runs the rest of the election as if this member had voted. If it wins, the vote need not be written: the takeover would
  * delete it again. Revision 0 makes the transaction check that there is none.
@@ -117,4 +101,20 @@ export function acquireDirectly(ctx: Context, laterRules: LaterRules): Ruling | 
     if (ruling !== undefined) return ruling.steps?.[0]?.kind === 'takeKey' ? ruling : undefined;
   }
   return undefined;
+}
+
+/** Rule V30. The vote is not updated as replay advances: each write would fail the takeover that counts it. */
+export function publishVote(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined) return undefined;
+  const { term, position, readiness } = ownVote(it);
+  const current = currentVotes(it.view).find((item) => item.name === ctx.me);
+  if (current !== undefined && comparePositions(current.position, position) === 0 && !ctx.obs.unsettled.has('vote'))
+    return undefined;
+  return {
+    why: `leader election: stopped receiving WAL; voting with position ${positionToText(position)}`,
+    steps: [{ kind: 'putVote', term, position, readiness }],
+    memory: { vote: { term, position } },
+    wakeInMs: LIMITS.paceMs,
+  };
 }

@@ -56,6 +56,55 @@ export function waitForEtcd(ctx: Context): Ruling | undefined {
   };
 }
 
+/** A primary within its lease deadline whose leader key is gone, while no other member has led since. */
+function keyless(ctx: Context): { readonly held: HeldLease; readonly view: ClusterView } | undefined {
+  const { held, view } = ctx;
+  if (held === undefined || ctx.primary === undefined || view === undefined) return undefined;
+  if (ctx.leader !== undefined || view.revision < held.term || held.unguarded) return undefined;
+  return ctx.config.failsafeMode && whyNotAgain(ctx, held, view) === undefined ? { held, view } : undefined;
+}
+
+/** The lease keeper checks with etcd, and continues if the lease was ended early. */
+function isKeptOn(ctx: Context): boolean {
+  const verdict = leaseVerdict(ctx, ctx);
+  return verdict.kind === 'renew' && verdict.failsafe?.mayOutliveLease === true;
+}
+
+/** Rule F25. The key expired in failsafe mode, or etcd ended its lease early. If it was deleted by hand, the lease keeper fences instead. */
+export function recreateLock(ctx: Context): Ruling | undefined {
+  const it = keyless(ctx);
+  if (it === undefined) return undefined;
+  const { held, view } = it;
+  const { failsafeSinceMs } = held;
+  if (failsafeSinceMs === undefined && !isKeptOn(ctx)) return undefined;
+  if (failsafeSinceMs === undefined && held.isEnded !== true)
+    return { why: 'the leader lock is gone; checking its lease in etcd', wakeInMs: LIMITS.paceMs };
+  const after = failsafeSinceMs === undefined ? 'etcd ended its lease early' : 'an etcd outage';
+  return {
+    why: `the leader lock is gone after ${after}; acquiring it again while PostgreSQL keeps serving`,
+    level: 'DEBUG',
+    steps: [{ kind: 'takeKey', takeOver: takeOverAgain(ctx, view) }],
+    events: [
+      {
+        kind: 'leader.acquired',
+        text: `${ctx.me} is acquiring the leader lock again after ${after}`,
+        evidence: { reign: held.term, carriedMs: ctx.nowMs - (failsafeSinceMs ?? ctx.nowMs) },
+      },
+    ],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** Rule F28. */
+export function abandonLease(ctx: Context): Ruling | undefined {
+  const { config } = ctx;
+  if (isolatedForMs(ctx) < config.retryTimeoutMs) return undefined;
+  const problem = HA_ERRORS.leaderIsolated({ seconds: config.retryTimeoutMs / 1000 });
+  const why = problem.message;
+  const step = { kind: 'abandonLease', problem: RUNTIME_ERRORS.leaseAbandoned({ reason: why }) } as const;
+  return { why, level: 'ERROR', problem, steps: [step], wakeInMs: LIMITS.paceMs };
+}
+
 /** How etcd shows that the lease has no leader lock any more. A lease can outlive its lock, as after a revocation. */
 function lockLoss({ held, view, leader }: Context): string | undefined {
   if (held === undefined || view === undefined || view.revision < held.term) return undefined;
@@ -157,53 +206,4 @@ export function disarmUnneededGuard(ctx: Context): Ruling | undefined {
     return { why: `${why}; disarming it`, steps: [disarm], wakeInMs: LIMITS.paceMs };
   const reason = `${why}; killing PostgreSQL because the previous agent may have requested a promotion`;
   return { why: reason, level: 'WARNING', steps: [{ kind: 'fence', why: reason }, disarm], wakeInMs: LIMITS.paceMs };
-}
-
-/** A primary within its lease deadline whose leader key is gone, while no other member has led since. */
-function keyless(ctx: Context): { readonly held: HeldLease; readonly view: ClusterView } | undefined {
-  const { held, view } = ctx;
-  if (held === undefined || ctx.primary === undefined || view === undefined) return undefined;
-  if (ctx.leader !== undefined || view.revision < held.term || held.unguarded) return undefined;
-  return ctx.config.failsafeMode && whyNotAgain(ctx, held, view) === undefined ? { held, view } : undefined;
-}
-
-/** The lease keeper checks with etcd, and continues if the lease was ended early. */
-function isKeptOn(ctx: Context): boolean {
-  const verdict = leaseVerdict(ctx, ctx);
-  return verdict.kind === 'renew' && verdict.failsafe?.mayOutliveLease === true;
-}
-
-/** Rule F25. The key expired in failsafe mode, or etcd ended its lease early. If it was deleted by hand, the lease keeper fences instead. */
-export function recreateLock(ctx: Context): Ruling | undefined {
-  const it = keyless(ctx);
-  if (it === undefined) return undefined;
-  const { held, view } = it;
-  const { failsafeSinceMs } = held;
-  if (failsafeSinceMs === undefined && !isKeptOn(ctx)) return undefined;
-  if (failsafeSinceMs === undefined && held.isEnded !== true)
-    return { why: 'the leader lock is gone; checking its lease in etcd', wakeInMs: LIMITS.paceMs };
-  const after = failsafeSinceMs === undefined ? 'etcd ended its lease early' : 'an etcd outage';
-  return {
-    why: `the leader lock is gone after ${after}; acquiring it again while PostgreSQL keeps serving`,
-    level: 'DEBUG',
-    steps: [{ kind: 'takeKey', takeOver: takeOverAgain(ctx, view) }],
-    events: [
-      {
-        kind: 'leader.acquired',
-        text: `${ctx.me} is acquiring the leader lock again after ${after}`,
-        evidence: { reign: held.term, carriedMs: ctx.nowMs - (failsafeSinceMs ?? ctx.nowMs) },
-      },
-    ],
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
-/** Rule F28. */
-export function abandonLease(ctx: Context): Ruling | undefined {
-  const { config } = ctx;
-  if (isolatedForMs(ctx) < config.retryTimeoutMs) return undefined;
-  const problem = HA_ERRORS.leaderIsolated({ seconds: config.retryTimeoutMs / 1000 });
-  const why = problem.message;
-  const step = { kind: 'abandonLease', problem: RUNTIME_ERRORS.leaseAbandoned({ reason: why }) } as const;
-  return { why, level: 'ERROR', problem, steps: [step], wakeInMs: LIMITS.paceMs };
 }

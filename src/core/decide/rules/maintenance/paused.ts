@@ -17,15 +17,6 @@ import { adoptedLeaseMs } from '../../questions/lease/lease-length.ts';
 import { isSystemId, localSystemId } from '../../questions/server/system-id.ts';
 import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
 
-/** A ruling without steps. */
-function idle(why: string): Ruling {
-  return { why: `PAUSE: ${why}`, wakeInMs: LIMITS.primaryQuietMs };
-}
-
-function failing(problem: Problem): Ruling {
-  return { ...idle(problem.message), level: 'ERROR', problem };
-}
-
 function withSteps(why: string, steps: readonly Step[]): Ruling {
   return { why: `PAUSE: ${why}`, steps, wakeInMs: LIMITS.paceMs };
 }
@@ -33,16 +24,6 @@ function withSteps(why: string, steps: readonly Step[]): Ruling {
 /** If the pause file cannot be written, that is retried only every other cycle, so that it does not block other work. */
 function lacksNote({ obs }: Context): boolean {
   return !obs.postgres.pauseNoted && obs.undone !== 'notePause';
-}
-
-/** No later rule runs for such a member, so pending requests are refused here with the reason. */
-function refusing({ obs, mem }: Context, problem: Problem): Ruling {
-  const steps = obs.requests
-    .filter(({ kind, id }) => kind !== 'shutdown' && id !== mem.restart?.requestId)
-    .map(
-      ({ id }) => ({ kind: 'answer', requestId: id, ok: false, text: `${problem.message}; ${problem.hint}` }) as const,
-    );
-  return { ...failing(problem), steps };
 }
 
 /** The steps that must succeed, in this order, before the guard is disarmed. */
@@ -93,11 +74,23 @@ export function exitAgent(ctx: Context): Ruling | undefined {
   return { why: `PAUSE: ${why}`, steps: [{ kind: 'exit', code: 0, why: `maintenance mode: ${why}` }] };
 }
 
-/** A primary in maintenance mode that holds no lease. One that has lost a guarded lease is fenced as usual. */
-function primaryWithoutLease(ctx: Context): ClusterView | undefined {
-  const { view, obs } = ctx;
-  if (!ctx.paused || view === undefined || !ctx.mayWrite || obs.lease.kind !== 'none') return undefined;
-  return view;
+/** A ruling without steps. */
+function idle(why: string): Ruling {
+  return { why: `PAUSE: ${why}`, wakeInMs: LIMITS.primaryQuietMs };
+}
+
+function failing(problem: Problem): Ruling {
+  return { ...idle(problem.message), level: 'ERROR', problem };
+}
+
+/** No later rule runs for such a member, so pending requests are refused here with the reason. */
+function refusing({ obs, mem }: Context, problem: Problem): Ruling {
+  const steps = obs.requests
+    .filter(({ kind, id }) => kind !== 'shutdown' && id !== mem.restart?.requestId)
+    .map(
+      ({ id }) => ({ kind: 'answer', requestId: id, ok: false, text: `${problem.message}; ${problem.hint}` }) as const,
+    );
+  return { ...failing(problem), steps };
 }
 
 function isForeign(ctx: Context, view: ClusterView): boolean {
@@ -115,6 +108,25 @@ export function reportForeignData(ctx: Context): Ruling | undefined {
   });
   if (ctx.held === undefined) return refusing(ctx, problem);
   return { ...failing(problem), steps: [releaseStep(ctx, ctx.held.term, undefined)], wakeInMs: LIMITS.paceMs };
+}
+
+/** Rule Y25. In maintenance mode, losing the leader lock does not cancel a promotion or a restart. */
+export function awaitJob(ctx: Context): Ruling | undefined {
+  const { job } = ctx.obs;
+  if (!ctx.paused || job === undefined || ctx.held !== undefined || !jobHas(job.job, 'needsLease')) return undefined;
+  return idle(JOB_KINDS[job.job.kind].activity);
+}
+
+/** A primary in maintenance mode that holds no lease. One that has lost a guarded lease is fenced as usual. */
+function primaryWithoutLease(ctx: Context): ClusterView | undefined {
+  const { view, obs } = ctx;
+  if (!ctx.paused || view === undefined || !ctx.mayWrite || obs.lease.kind !== 'none') return undefined;
+  return view;
+}
+
+/** Rule Y28. A primary may run without the leader lock for a long time in maintenance mode, so a restart request is answered here. */
+export function reportRestart(ctx: Context): Ruling | undefined {
+  return ctx.paused && primaryWithoutLease(ctx) !== undefined ? restartOutcome(ctx) : undefined;
 }
 
 /** Rule Y30. The previous agent's guard stays armed until the marker exists. If a later term has begun, the guard keeps its deadline. */
@@ -205,19 +217,6 @@ export function acquireLock(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Rule Y50. */
-export function stayPrimary(ctx: Context): Ruling | undefined {
-  const { lease, guard } = ctx.obs;
-  if (!ctx.paused || !ctx.mayWrite || lease.kind === 'lost' || guard.kind === 'armed' || isStillLeader(ctx))
-    return undefined;
-  if (ctx.view === undefined) return idle('etcd is unreachable; continuing to run as primary');
-  const { leader } = ctx;
-  if (leader === undefined || leader.name === ctx.me)
-    return idle('continuing to run as primary until the leader lock is acquired again');
-  const problem = HA_ERRORS.twoPrimariesInPause({ member: ctx.me, leader: leader.name });
-  return { ...refusing(ctx, problem), level: 'DEBUG', ...parallelNotice(ctx, leader.name, problem) };
-}
-
 /** The lease is held, and its leader key is not known to be gone. */
 function isStillLeader({ held, view, leader }: Context): boolean {
   if (held === undefined) return false;
@@ -232,16 +231,23 @@ function parallelNotice(ctx: Context, leader: string, problem: Problem): Pick<Ru
   };
 }
 
-/** Rule Y25. In maintenance mode, losing the leader lock does not cancel a promotion or a restart. */
-export function awaitJob(ctx: Context): Ruling | undefined {
-  const { job } = ctx.obs;
-  if (!ctx.paused || job === undefined || ctx.held !== undefined || !jobHas(job.job, 'needsLease')) return undefined;
-  return idle(JOB_KINDS[job.job.kind].activity);
+/** Rule Y50. */
+export function stayPrimary(ctx: Context): Ruling | undefined {
+  const { lease, guard } = ctx.obs;
+  if (!ctx.paused || !ctx.mayWrite || lease.kind === 'lost' || guard.kind === 'armed' || isStillLeader(ctx))
+    return undefined;
+  if (ctx.view === undefined) return idle('etcd is unreachable; continuing to run as primary');
+  const { leader } = ctx;
+  if (leader === undefined || leader.name === ctx.me)
+    return idle('continuing to run as primary until the leader lock is acquired again');
+  const problem = HA_ERRORS.twoPrimariesInPause({ member: ctx.me, leader: leader.name });
+  return { ...refusing(ctx, problem), level: 'DEBUG', ...parallelNotice(ctx, leader.name, problem) };
 }
 
-/** Rule Y28. A primary may run without the leader lock for a long time in maintenance mode, so a restart request is answered here. */
-export function reportRestart(ctx: Context): Ruling | undefined {
-  return ctx.paused && primaryWithoutLease(ctx) !== undefined ? restartOutcome(ctx) : undefined;
+/** Rule Y55. */
+export function waitForEtcd(ctx: Context): Ruling | undefined {
+  if (!ctx.paused || ctx.view !== undefined) return undefined;
+  return { ...idle('etcd is unreachable'), level: 'WARNING' };
 }
 
 /** Rule Y60. */
@@ -250,12 +256,6 @@ export function notePause(ctx: Context): Ruling | undefined {
   return withSteps('maintenance mode is on; recording it in the state directory', [
     { kind: 'notePause', paused: true },
   ]);
-}
-
-/** Rule Y55. */
-export function waitForEtcd(ctx: Context): Ruling | undefined {
-  if (!ctx.paused || ctx.view !== undefined) return undefined;
-  return { ...idle('etcd is unreachable'), level: 'WARNING' };
 }
 
 /** An operator stopped PostgreSQL, so it stays down, unless a restart or a reinitialization was requested from this agent. */

@@ -4,12 +4,6 @@ import { LIMITS } from '../../context/limits.ts';
 import { type Ruling, startJob } from '../../context/ruling.ts';
 import { awaitedReplay, readyToStop } from '../../questions/switchover/ready-to-stop.ts';
 
-/** Rule S36. Ranks below the leader's routine work, which must continue during the wait. */
-export function awaitReplay(ctx: Context): Ruling | undefined {
-  const awaited = awaitedReplay(ctx);
-  return awaited && { why: `switchover: waiting before stopping PostgreSQL: ${awaited.why}`, wakeInMs: LIMITS.paceMs };
-}
-
 /**
  * Rule S37. Writes the candidate into the request. That member then prepares and acquires the lock without waiting, and the
  * others do not compete. The scheduled time is kept, so that an operator can still cancel the switchover while
@@ -40,4 +34,10 @@ export function checkpointFirst(ctx: Context): Ruling | undefined {
     memory: { checkpointedFor: { revision: it.revision, sinceMs: ctx.nowMs }, switchoverAsked: undefined },
     wakeInMs: LIMITS.paceMs,
   };
+}
+
+/** Rule S36. Ranks below the leader's routine work, which must continue during the wait. */
+export function awaitReplay(ctx: Context): Ruling | undefined {
+  const awaited = awaitedReplay(ctx);
+  return awaited && { why: `switchover: waiting before stopping PostgreSQL: ${awaited.why}`, wakeInMs: LIMITS.paceMs };
 }

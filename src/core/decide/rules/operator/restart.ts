@@ -20,31 +20,6 @@ import { failingSessions, missingVolume, needsRestart } from '../../questions/se
 import { awaitsSettings, requestedRestart, type RestartRequest } from '../../questions/server/restart-request.ts';
 import { rejectedAgent } from '../../questions/server/unfit.ts';
 
-function roleNow(ctx: Context): RestartWish['role'] {
-  if (ctx.primary !== undefined) return 'primary';
-  return leadsStandby(ctx) ? 'standby_leader' : 'replica';
-}
-
-/** The first restart condition that is not met, if any. */
-function unmet(ctx: Context, wish: RestartWish): string | undefined {
-  const sql = ctx.primary ?? ctx.standby;
-  const role = roleNow(ctx);
-  if (wish.role !== undefined && (sql === undefined || wish.role !== role)) return `this member is not a ${wish.role}`;
-  if (wish.postgresVersion !== undefined) {
-    const below = serverVersionFrom(wish.postgresVersion) ?? 0;
-    if (sql === undefined || sql.serverVersion >= below)
-      return `the PostgreSQL version is not below ${wish.postgresVersion}`;
-  }
-  return wish.restartPending === true && ctx.mem.pendingRestart === undefined ? 'no restart is pending' : undefined;
-}
-
-/** How much of a scheduled restart's delay is explained by `awaitsSettings`. */
-function settingsDelayMs({ mem: { settingsTest: test }, nowMs }: Context, lateMs: number): number {
-  if (test === undefined) return 0;
-  const untilMs = Math.min((test.endedMs ?? nowMs) + LIMITS.settingsLoadMs, test.sinceMs + LIMITS.settingsTestMs);
-  return Math.max(0, untilMs - Math.max(test.sinceMs, nowMs - lateMs));
-}
-
 /** Rule T10. */
 export function reportOutcome(ctx: Context): Ruling | undefined {
   return restartOutcome(ctx);
@@ -69,6 +44,24 @@ export function unschedule(ctx: Context): Ruling | undefined {
   return ctx.mem.scheduledRestart === undefined
     ? answer(request.id, false, 'no restarts are scheduled')
     : answer(request.id, true, 'scheduled restart deleted', { scheduledRestart: undefined });
+}
+
+function roleNow(ctx: Context): RestartWish['role'] {
+  if (ctx.primary !== undefined) return 'primary';
+  return leadsStandby(ctx) ? 'standby_leader' : 'replica';
+}
+
+/** The first restart condition that is not met, if any. */
+function unmet(ctx: Context, wish: RestartWish): string | undefined {
+  const sql = ctx.primary ?? ctx.standby;
+  const role = roleNow(ctx);
+  if (wish.role !== undefined && (sql === undefined || wish.role !== role)) return `this member is not a ${wish.role}`;
+  if (wish.postgresVersion !== undefined) {
+    const below = serverVersionFrom(wish.postgresVersion) ?? 0;
+    if (sql === undefined || sql.serverVersion >= below)
+      return `the PostgreSQL version is not below ${wish.postgresVersion}`;
+  }
+  return wish.restartPending === true && ctx.mem.pendingRestart === undefined ? 'no restart is pending' : undefined;
 }
 
 function objection(ctx: Context, request: RestartRequest): string | undefined {
@@ -155,13 +148,6 @@ function begin(ctx: Context, wish: RestartWish, requestId: number | undefined): 
   };
 }
 
-/** Rule T50. */
-export function restartNow(ctx: Context): Ruling | undefined {
-  const request = requestedRestart(ctx);
-  if (request === undefined || ctx.mem.restart !== undefined || awaitsSettings(ctx, request.wish)) return undefined;
-  return begin(ctx, request.wish, request.id);
-}
-
 function dropped(planned: ScheduledRestart, why: string): Ruling {
   const text = `cancelled the restart scheduled for ${planned.at}: ${why}`;
   return {
@@ -171,6 +157,20 @@ function dropped(planned: ScheduledRestart, why: string): Ruling {
     events: [{ kind: 'restart.dropped', text }],
     wakeInMs: 0,
   };
+}
+
+/** Rule T50. */
+export function restartNow(ctx: Context): Ruling | undefined {
+  const request = requestedRestart(ctx);
+  if (request === undefined || ctx.mem.restart !== undefined || awaitsSettings(ctx, request.wish)) return undefined;
+  return begin(ctx, request.wish, request.id);
+}
+
+/** How much of a scheduled restart's delay is explained by `awaitsSettings`. */
+function settingsDelayMs({ mem: { settingsTest: test }, nowMs }: Context, lateMs: number): number {
+  if (test === undefined) return 0;
+  const untilMs = Math.min((test.endedMs ?? nowMs) + LIMITS.settingsLoadMs, test.sinceMs + LIMITS.settingsTestMs);
+  return Math.max(0, untilMs - Math.max(test.sinceMs, nowMs - lateMs));
 }
 
 function isStale(ctx: Context, lateMs: number): boolean {
@@ -200,6 +200,19 @@ function beginUnasked(ctx: Context): Ruling | undefined {
   return mayBegin ? begin(ctx, {}, undefined) : undefined;
 }
 
+/** Rule T65. */
+export function restartFailing(ctx: Context): Ruling | undefined {
+  const ruling = needsRestart(ctx) ? beginUnasked(ctx) : undefined;
+  if (ruling?.memory?.restart === undefined) return ruling;
+  const problem = REPLICATION_ERRORS.sharedMemoryLost({ detail: failingSessions(ctx) ?? '' });
+  return {
+    ...ruling,
+    ...asDebug(problem),
+    memory: { ...ruling.memory, restartAgainMs: ctx.nowMs + LIMITS.restartAgainMs },
+    events: [{ kind: 'restart.started', text: problem.message, level: 'ERROR', problem }],
+  };
+}
+
 const GATE_RESTARTS = {
   stopWorkers: 'restarting PostgreSQL without subscriptions and scheduled jobs until the indexes are rebuilt',
   startWorkers: 'restarting PostgreSQL to allow subscriptions and scheduled jobs again',
@@ -216,19 +229,6 @@ export function restartForGate(ctx: Context): Ruling | undefined {
   const text = GATE_RESTARTS[step];
   const memory = { ...ruling.memory, gateRestart: { step, atMs: nowMs } };
   return { ...ruling, why: text, memory, events: [{ kind: 'restart.started', text }] };
-}
-
-/** Rule T65. */
-export function restartFailing(ctx: Context): Ruling | undefined {
-  const ruling = needsRestart(ctx) ? beginUnasked(ctx) : undefined;
-  if (ruling?.memory?.restart === undefined) return ruling;
-  const problem = REPLICATION_ERRORS.sharedMemoryLost({ detail: failingSessions(ctx) ?? '' });
-  return {
-    ...ruling,
-    ...asDebug(problem),
-    memory: { ...ruling.memory, restartAgainMs: ctx.nowMs + LIMITS.restartAgainMs },
-    events: [{ kind: 'restart.started', text: problem.message, level: 'ERROR', problem }],
-  };
 }
 
 /** Rule T70. The leader's restart timed out. A member that can serve now is preferred to one that may recover later. */

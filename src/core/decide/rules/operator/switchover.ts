@@ -25,117 +25,31 @@ import { chooseSuccessor } from '../../questions/switchover/successor.ts';
 /** How long a stopped leader waits for the positions of the candidate's future synchronous standbys. */
 const STANDBYS_WAIT_MS = 500;
 
+/** Rule S05. The request was withdrawn while PostgreSQL is still serving, so nothing has to be undone. */
+export function cancelWithdrawn(ctx: Context): Ruling | undefined {
+  const { switchover } = ctx.mem;
+  const { job } = ctx.obs;
+  if (switchover === undefined || switchover.stoppedMs !== undefined || ctx.view === undefined) return undefined;
+  // A handover that the leader started itself has no request to withdraw.
+  if (switchover.revision === 0) return undefined;
+  if (job?.job.kind !== 'stop' || job.cancelled || ctx.primary === undefined || ctx.held === undefined)
+    return undefined;
+  const { value, revision } = ctx.view.failover;
+  if (value !== undefined && revision === switchover.revision) return undefined;
+  const why = `the switchover to ${switchover.candidate} was cancelled before PostgreSQL stopped`;
+  return {
+    why,
+    level: 'DEBUG',
+    steps: [{ kind: 'cancelJob', why }],
+    memory: { switchover: undefined },
+    events: [{ kind: 'switchover.cancelled', text: why, evidence: { candidate: switchover.candidate } }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
 /** The revision of /failover lets the REST API find the reason for the request that it is waiting on. */
 function refusedEvent(revision: number, problem: Problem): EventDraft {
   return { kind: 'switchover.refused', text: problem.message, level: 'WARNING', problem, evidence: { revision } };
-}
-
-function drop(revision: number, problem: Problem): Ruling {
-  return {
-    why: problem.message,
-    level: 'DEBUG',
-    steps: [{ kind: 'writeFailover', value: undefined, revision }],
-    memory: { switchover: undefined },
-    events: [refusedEvent(revision, problem)],
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
-/** Rule S30. */
-export function refuseRequest(ctx: Context): Ruling | undefined {
-  const it = asked(ctx);
-  if (it === undefined || !serves(ctx) || isPreparing(ctx, it)) return undefined;
-  const { switchoverRefused } = ctx.mem;
-  const why = switchoverRefused?.revision === it.revision ? switchoverRefused.why : objection(ctx, it);
-  if (why !== undefined) return drop(it.revision, HA_ERRORS.switchoverRefusedByLeader({ reason: why }));
-  const replay = awaitedReplay(ctx);
-  if (replay === undefined || replay.forMs < REPLAY_WAIT_MS) return undefined;
-  return drop(it.revision, HA_ERRORS.candidateNotReady({ seconds: REPLAY_WAIT_MS / 1000, reason: replay.why }));
-}
-
-/** Why the request itself is invalid. */
-function wrongRequest(ctx: Context, request: FailoverRequest): string | undefined {
-  if (request.leader !== undefined && request.leader !== ctx.me) return `${request.leader} is not the leader`;
-  return request.candidate === ctx.me ? `${ctx.me} is already the leader` : undefined;
-}
-
-/** Why the request cannot be carried out. Undefined if it can, or is not due yet. */
-function objection(ctx: Context, { request, revision }: Asked): string | undefined {
-  const wrong = wrongRequest(ctx, request);
-  if (wrong !== undefined) return wrong;
-  const when = dueOf(ctx, request);
-  if (when !== 'now') return when === 'stale' ? `its scheduled time, ${request.scheduledAt}, has passed` : undefined;
-  if (ctx.paused && request.candidate === undefined) return 'a candidate must be named in maintenance mode';
-  const successor = chooseSuccessor(ctx, request);
-  if (successor.kind !== 'ask') return successor.kind === 'refused' ? successor.why : undefined;
-  const { switchoverAsked } = ctx.mem;
-  if (switchoverAsked?.revision !== revision || ctx.nowMs - switchoverAsked.sinceMs < LIMITS.candidateAnswerMs)
-    return undefined;
-  return successor.why;
-}
-
-/** Rule S35. A streaming member whose agent is down could not take over. */
-export function checkCandidates(ctx: Context): Ruling | undefined {
-  const it = asked(ctx);
-  if (it === undefined || !serves(ctx) || isPreparing(ctx, it) || dueOf(ctx, it.request) !== 'now') return undefined;
-  const successor = chooseSuccessor(ctx, it.request);
-  if (successor.kind !== 'ask') return undefined;
-  const { revision } = it;
-  const { switchoverAsked } = ctx.mem;
-  return {
-    why: `switchover: checking ${successor.names.join(', ')} before stopping PostgreSQL`,
-    level: 'DEBUG',
-    probe: successor.names,
-    ...(switchoverAsked?.revision === revision
-      ? {}
-      : { memory: { switchoverAsked: { revision, sinceMs: ctx.nowMs } } }),
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
-/** Rule S40. */
-export function stopPrimary(ctx: Context): Ruling | undefined {
-  const it = readyToStop(ctx);
-  if (it === undefined || isPreparing(ctx, it)) return undefined;
-  if (ctx.obs.job !== undefined)
-    return {
-      why: 'switchover: cancelling the running job first',
-      steps: [{ kind: 'cancelJob', why: 'a switchover is starting' }],
-      wakeInMs: LIMITS.paceMs,
-    };
-  const standbys = nextStandbys(ctx, it.name);
-  return {
-    why: `switchover to ${it.name}: stopping PostgreSQL`,
-    level: 'DEBUG',
-    steps: [
-      stopForCandidate(ctx, it.name, {
-        // A manual failover names no leader, and must not wait for a proxy.
-        holdsClients: it.request.leader !== undefined,
-        switchesWal: it.request.leader !== undefined && ctx.config.synchronousMode !== 'off',
-        ...(standbys.length >= ctx.config.synchronousNodeCount && { delaysArchiver: true }),
-        why: `switchover to ${it.name}`,
-      }),
-    ],
-    memory: {
-      switchover: {
-        term: it.held.term,
-        revision: it.revision,
-        candidate: it.name,
-        standbys,
-        shutdownLsn: undefined,
-        stoppedMs: undefined,
-        releasedMs: undefined,
-      },
-    },
-    events: [
-      {
-        kind: 'switchover.started',
-        text: `starting a switchover from ${ctx.me} to ${it.name}`,
-        evidence: { candidate: it.name },
-      },
-    ],
-    wakeInMs: LIMITS.paceMs,
-  };
 }
 
 interface Stopped {
@@ -176,67 +90,6 @@ function positionsOf(ctx: Context, name: string): readonly Pick<PeerStatus, 'tim
     ...(status === undefined ? [] : [status]),
     ...(isPublished ? [{ timeline: data.timeline, receivedLsn: data.receiveLsn }] : []),
   ];
-}
-
-/** The members to check for the shutdown checkpoint. Those that have it form /sync when the leader lock is released. */
-function possibleSuccessors(ctx: Context, { candidate, standbys = [] }: Switchover): readonly string[] {
-  const syncSet = ctx.view === undefined ? [] : syncSetOf(ctx.view);
-  return [...new Set([candidate, ...standbys, ...syncSet])].filter((name) => name !== ctx.me).toSorted();
-}
-
-/** A future synchronous standby has not reported the shutdown checkpoint yet, and still has time to. */
-function awaitsStandbys(ctx: Context, { standbys = [], shutdownLsn, stoppedMs }: Stopped['switchover']): boolean {
-  if (shutdownLsn === undefined || ctx.nowMs - stoppedMs >= STANDBYS_WAIT_MS) return false;
-  return standbys.some((name) => !canTakeOverAlone(ctx, name) && receivedBeyond(ctx, name, shutdownLsn) === undefined);
-}
-
-function canTakeOverAlone({ view, me }: Context, name: string): boolean {
-  const sync = view?.sync.value;
-  return sync?.leader === me && sync.quorum === 0 && containsName(sync.voters, name);
-}
-
-/** The voters to write to /sync. Undefined if it needs no change, or positions are still awaited. */
-function successorsToList(ctx: Context, switchover: Stopped['switchover']): readonly string[] | undefined {
-  const { shutdownLsn } = switchover;
-  if (shutdownLsn === undefined || receivedBy(ctx, switchover) === undefined || awaitsStandbys(ctx, switchover))
-    return undefined;
-  const complete = possibleSuccessors(ctx, switchover).filter(
-    (name) => receivedBeyond(ctx, name, shutdownLsn) !== undefined,
-  );
-  if (complete.every((name) => canTakeOverAlone(ctx, name)) && !ctx.obs.unsettled.has('sync')) return undefined;
-  const kept = (switchover.standbys ?? []).filter((name) => canTakeOverAlone(ctx, name));
-  return [...new Set([...complete, ...kept])].toSorted();
-}
-
-/**
- * Rule S08. Before the leader lock is released, /sync lists only members that have every acknowledged commit. Each of them
- * can then take over alone, even if it was not synchronous or a quorum was needed until now.
- */
-export function listSuccessors(ctx: Context): Ruling | undefined {
-  const it = stoppedForSwitchover(ctx);
-  const { view } = ctx;
-  if (it === undefined || view === undefined || it.switchover.releasedMs !== undefined) return undefined;
-  const { value, revision } = view.sync;
-  const voters = value.leader === undefined ? undefined : successorsToList(ctx, it.switchover);
-  if (voters === undefined) return undefined;
-  const listed = { leader: ctx.me, voters, quorum: 0 };
-  const { steps, memory } = configureFor(ctx, listed);
-  return {
-    why: `switchover: listing the members that can take over (${voters.join(', ')}) in /sync`,
-    steps: [...steps, { kind: 'writeSync', term: it.held.term, value: listed, revision }],
-    memory,
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
-/**
- * An operator may start the stopped server by hand in maintenance mode, and its commits must then wait for the listed members.
- * The write is tried only once, because a leader also hands over when its disk accepts no writes.
- */
-function configureFor(ctx: Context, listed: SyncState): Required<Pick<Ruling, 'steps' | 'memory'>> {
-  const names = namesToRestartWith(listed, syncNamesOfTerm(ctx), syncManner(ctx));
-  if (names === ctx.mem.syncNamesSet || isStandbyClusterTerm(ctx)) return { steps: [], memory: {} };
-  return { steps: [{ kind: 'applySettings', settings: settingsWith(ctx, names) }], memory: { syncNamesSet: names } };
 }
 
 function isLatestTerm({ view, leader, me }: Context, term: number): boolean {
@@ -282,6 +135,79 @@ export function restoreRequest(ctx: Context): Ruling | undefined {
   };
 }
 
+/** The members to check for the shutdown checkpoint. Those that have it form /sync when the leader lock is released. */
+function possibleSuccessors(ctx: Context, { candidate, standbys = [] }: Switchover): readonly string[] {
+  const syncSet = ctx.view === undefined ? [] : syncSetOf(ctx.view);
+  return [...new Set([candidate, ...standbys, ...syncSet])].filter((name) => name !== ctx.me).toSorted();
+}
+
+/** A future synchronous standby has not reported the shutdown checkpoint yet, and still has time to. */
+function awaitsStandbys(ctx: Context, { standbys = [], shutdownLsn, stoppedMs }: Stopped['switchover']): boolean {
+  if (shutdownLsn === undefined || ctx.nowMs - stoppedMs >= STANDBYS_WAIT_MS) return false;
+  return standbys.some((name) => !canTakeOverAlone(ctx, name) && receivedBeyond(ctx, name, shutdownLsn) === undefined);
+}
+
+function canTakeOverAlone({ view, me }: Context, name: string): boolean {
+  const sync = view?.sync.value;
+  return sync?.leader === me && sync.quorum === 0 && containsName(sync.voters, name);
+}
+
+/** The voters to write to /sync. Undefined if it needs no change, or positions are still awaited. */
+function successorsToList(ctx: Context, switchover: Stopped['switchover']): readonly string[] | undefined {
+  const { shutdownLsn } = switchover;
+  if (shutdownLsn === undefined || receivedBy(ctx, switchover) === undefined || awaitsStandbys(ctx, switchover))
+    return undefined;
+  const complete = possibleSuccessors(ctx, switchover).filter(
+    (name) => receivedBeyond(ctx, name, shutdownLsn) !== undefined,
+  );
+  if (complete.every((name) => canTakeOverAlone(ctx, name)) && !ctx.obs.unsettled.has('sync')) return undefined;
+  const kept = (switchover.standbys ?? []).filter((name) => canTakeOverAlone(ctx, name));
+  return [...new Set([...complete, ...kept])].toSorted();
+}
+
+/**
+ * An operator may start the stopped server by hand in maintenance mode, and its commits must then wait for the listed members.
+ * The write is tried only once, because a leader also hands over when its disk accepts no writes.
+ */
+function configureFor(ctx: Context, listed: SyncState): Required<Pick<Ruling, 'steps' | 'memory'>> {
+  const names = namesToRestartWith(listed, syncNamesOfTerm(ctx), syncManner(ctx));
+  if (names === ctx.mem.syncNamesSet || isStandbyClusterTerm(ctx)) return { steps: [], memory: {} };
+  return { steps: [{ kind: 'applySettings', settings: settingsWith(ctx, names) }], memory: { syncNamesSet: names } };
+}
+
+/**
+ * Rule S08. Before the leader lock is released, /sync lists only members that have every acknowledged commit. Each of them
+ * can then take over alone, even if it was not synchronous or a quorum was needed until now.
+ */
+export function listSuccessors(ctx: Context): Ruling | undefined {
+  const it = stoppedForSwitchover(ctx);
+  const { view } = ctx;
+  if (it === undefined || view === undefined || it.switchover.releasedMs !== undefined) return undefined;
+  const { value, revision } = view.sync;
+  const voters = value.leader === undefined ? undefined : successorsToList(ctx, it.switchover);
+  if (voters === undefined) return undefined;
+  const listed = { leader: ctx.me, voters, quorum: 0 };
+  const { steps, memory } = configureFor(ctx, listed);
+  return {
+    why: `switchover: listing the members that can take over (${voters.join(', ')}) in /sync`,
+    steps: [...steps, { kind: 'writeSync', term: it.held.term, value: listed, revision }],
+    memory,
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/**
+ * A release with an unknown outcome may have succeeded. Another member may lead by now, so PostgreSQL must not restart
+ * as primary.
+ */
+function releaseAgain(ctx: Context, { held, switchover }: Stopped): Ruling {
+  return {
+    why: `switchover to ${switchover.candidate}: the outcome of releasing the leader lock is unknown; retrying`,
+    steps: [releaseStep(ctx, held.term, switchover.shutdownLsn)],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
 /** Rule S10. The candidate has the shutdown checkpoint, so releasing the leader lock loses nothing. */
 export function handOver(ctx: Context): Ruling | undefined {
   const it = stoppedForSwitchover(ctx);
@@ -302,18 +228,6 @@ export function handOver(ctx: Context): Ruling | undefined {
         evidence: { shutdownLsn: lsnToText(shutdownLsn), receivedLsn: lsnToText(received) },
       },
     ],
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
-/**
- * A release with an unknown outcome may have succeeded. Another member may lead by now, so PostgreSQL must not restart
- * as primary.
- */
-function releaseAgain(ctx: Context, { held, switchover }: Stopped): Ruling {
-  return {
-    why: `switchover to ${switchover.candidate}: the outcome of releasing the leader lock is unknown; retrying`,
-    steps: [releaseStep(ctx, held.term, switchover.shutdownLsn)],
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -381,24 +295,110 @@ export function abortSwitchover(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Rule S05. The request was withdrawn while PostgreSQL is still serving, so nothing has to be undone. */
-export function cancelWithdrawn(ctx: Context): Ruling | undefined {
-  const { switchover } = ctx.mem;
-  const { job } = ctx.obs;
-  if (switchover === undefined || switchover.stoppedMs !== undefined || ctx.view === undefined) return undefined;
-  // A handover that the leader started itself has no request to withdraw.
-  if (switchover.revision === 0) return undefined;
-  if (job?.job.kind !== 'stop' || job.cancelled || ctx.primary === undefined || ctx.held === undefined)
-    return undefined;
-  const { value, revision } = ctx.view.failover;
-  if (value !== undefined && revision === switchover.revision) return undefined;
-  const why = `the switchover to ${switchover.candidate} was cancelled before PostgreSQL stopped`;
+function drop(revision: number, problem: Problem): Ruling {
   return {
-    why,
+    why: problem.message,
     level: 'DEBUG',
-    steps: [{ kind: 'cancelJob', why }],
+    steps: [{ kind: 'writeFailover', value: undefined, revision }],
     memory: { switchover: undefined },
-    events: [{ kind: 'switchover.cancelled', text: why, evidence: { candidate: switchover.candidate } }],
+    events: [refusedEvent(revision, problem)],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** Why the request itself is invalid. */
+function wrongRequest(ctx: Context, request: FailoverRequest): string | undefined {
+  if (request.leader !== undefined && request.leader !== ctx.me) return `${request.leader} is not the leader`;
+  return request.candidate === ctx.me ? `${ctx.me} is already the leader` : undefined;
+}
+
+/** Why the request cannot be carried out. Undefined if it can, or is not due yet. */
+function objection(ctx: Context, { request, revision }: Asked): string | undefined {
+  const wrong = wrongRequest(ctx, request);
+  if (wrong !== undefined) return wrong;
+  const when = dueOf(ctx, request);
+  if (when !== 'now') return when === 'stale' ? `its scheduled time, ${request.scheduledAt}, has passed` : undefined;
+  if (ctx.paused && request.candidate === undefined) return 'a candidate must be named in maintenance mode';
+  const successor = chooseSuccessor(ctx, request);
+  if (successor.kind !== 'ask') return successor.kind === 'refused' ? successor.why : undefined;
+  const { switchoverAsked } = ctx.mem;
+  if (switchoverAsked?.revision !== revision || ctx.nowMs - switchoverAsked.sinceMs < LIMITS.candidateAnswerMs)
+    return undefined;
+  return successor.why;
+}
+
+/** Rule S30. */
+export function refuseRequest(ctx: Context): Ruling | undefined {
+  const it = asked(ctx);
+  if (it === undefined || !serves(ctx) || isPreparing(ctx, it)) return undefined;
+  const { switchoverRefused } = ctx.mem;
+  const why = switchoverRefused?.revision === it.revision ? switchoverRefused.why : objection(ctx, it);
+  if (why !== undefined) return drop(it.revision, HA_ERRORS.switchoverRefusedByLeader({ reason: why }));
+  const replay = awaitedReplay(ctx);
+  if (replay === undefined || replay.forMs < REPLAY_WAIT_MS) return undefined;
+  return drop(it.revision, HA_ERRORS.candidateNotReady({ seconds: REPLAY_WAIT_MS / 1000, reason: replay.why }));
+}
+
+/** Rule S35. A streaming member whose agent is down could not take over. */
+export function checkCandidates(ctx: Context): Ruling | undefined {
+  const it = asked(ctx);
+  if (it === undefined || !serves(ctx) || isPreparing(ctx, it) || dueOf(ctx, it.request) !== 'now') return undefined;
+  const successor = chooseSuccessor(ctx, it.request);
+  if (successor.kind !== 'ask') return undefined;
+  const { revision } = it;
+  const { switchoverAsked } = ctx.mem;
+  return {
+    why: `switchover: checking ${successor.names.join(', ')} before stopping PostgreSQL`,
+    level: 'DEBUG',
+    probe: successor.names,
+    ...(switchoverAsked?.revision === revision
+      ? {}
+      : { memory: { switchoverAsked: { revision, sinceMs: ctx.nowMs } } }),
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** Rule S40. */
+export function stopPrimary(ctx: Context): Ruling | undefined {
+  const it = readyToStop(ctx);
+  if (it === undefined || isPreparing(ctx, it)) return undefined;
+  if (ctx.obs.job !== undefined)
+    return {
+      why: 'switchover: cancelling the running job first',
+      steps: [{ kind: 'cancelJob', why: 'a switchover is starting' }],
+      wakeInMs: LIMITS.paceMs,
+    };
+  const standbys = nextStandbys(ctx, it.name);
+  return {
+    why: `switchover to ${it.name}: stopping PostgreSQL`,
+    level: 'DEBUG',
+    steps: [
+      stopForCandidate(ctx, it.name, {
+        // A manual failover names no leader, and must not wait for a proxy.
+        holdsClients: it.request.leader !== undefined,
+        switchesWal: it.request.leader !== undefined && ctx.config.synchronousMode !== 'off',
+        ...(standbys.length >= ctx.config.synchronousNodeCount && { delaysArchiver: true }),
+        why: `switchover to ${it.name}`,
+      }),
+    ],
+    memory: {
+      switchover: {
+        term: it.held.term,
+        revision: it.revision,
+        candidate: it.name,
+        standbys,
+        shutdownLsn: undefined,
+        stoppedMs: undefined,
+        releasedMs: undefined,
+      },
+    },
+    events: [
+      {
+        kind: 'switchover.started',
+        text: `starting a switchover from ${ctx.me} to ${it.name}`,
+        evidence: { candidate: it.name },
+      },
+    ],
     wakeInMs: LIMITS.paceMs,
   };
 }

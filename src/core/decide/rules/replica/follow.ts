@@ -20,10 +20,6 @@ import { dueOf } from '../../questions/switchover/due.ts';
 import { expectedStandbys } from '../../questions/switchover/next-standbys.ts';
 import { slotTask } from '../../tasks/slot-tasks.ts';
 
-function upstreamName({ topology, me }: Context, { leader }: Following): string {
-  return whomToFollow(topology, me) ?? leader.name;
-}
-
 /** Rule R10. */
 export function withdrawVote(ctx: Context): Ruling | undefined {
   return voteWithdrawal(ctx);
@@ -46,6 +42,22 @@ function isFirstStandby({ view, config, me }: Context, standby: StandbyStatus): 
   return standby.replayedAll && standby.timeline === from.timeline && standby.receivedLsn <= from.lsn;
 }
 
+/** Restarts the timer for a new upstream, so that errors from the previous one do not trigger a repair. */
+function timeForUpstream({ nowMs }: Context, { upstream }: StandbyStatus, target: FollowTarget): Partial<Memory> {
+  return upstream === undefined || sameUpstream(upstream, target.upstream) ? {} : { notStreamingSinceMs: nowMs };
+}
+
+function startFollowing(ctx: Context, standby: StandbyStatus, target: FollowTarget): Ruling {
+  return {
+    why: `following ${target.member}`,
+    level: 'DEBUG',
+    steps: [startJob(ctx, { kind: 'follow', follow: target, settings: settingsWith(ctx, undefined) }, LIMITS.followMs)],
+    memory: { ...settingsGiven(ctx), ...timeForUpstream(ctx, standby, target), role: 'replica' },
+    events: [{ kind: 'member.following', text: `${ctx.me} is now following ${target.member}` }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
 /** Rule R15. Connects while the winner is still a standby. PostgreSQL keeps the connection across the promotion. */
 export function followWinner(ctx: Context): Ruling | undefined {
   const it = awaitingPromotion(ctx);
@@ -61,6 +73,12 @@ export function awaitPromotion(ctx: Context): Ruling | undefined {
   const wakeInMs = deferralMs(ctx, ctx.mem.termSeen?.sinceMs);
   if (it === undefined || it.standby.receiverRuns || wakeInMs === 0) return undefined;
   return { why: `waiting for ${it.leader.name} to be promoted`, level: 'DEBUG', wakeInMs };
+}
+
+function reasonToCutOff(ctx: Context, leader: string): string {
+  return isTagged(ctx, ctx.me, 'nostream')
+    ? 'this member is tagged nostream; stopping the WAL receiver and using only the archive'
+    : `${leader} is the new leader; disconnecting from the previous upstream`;
 }
 
 /** Rule R20. There is a new leader, but this standby still points to the old one. It must not receive more WAL from there. */
@@ -111,12 +129,6 @@ export function cutOffForHandOver(ctx: Context): Ruling | undefined {
   };
 }
 
-function reasonToCutOff(ctx: Context, leader: string): string {
-  return isTagged(ctx, ctx.me, 'nostream')
-    ? 'this member is tagged nostream; stopping the WAL receiver and using only the archive'
-    : `${leader} is the new leader; disconnecting from the previous upstream`;
-}
-
 /** Rule R30. */
 export function stopDiverged(ctx: Context): Ruling | undefined {
   const it = following(ctx);
@@ -133,11 +145,6 @@ export function stopDiverged(ctx: Context): Ruling | undefined {
     steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'diverged' }, LIMITS.stopMs)],
     wakeInMs: LIMITS.paceMs,
   };
-}
-
-/** Restarts the timer for a new upstream, so that errors from the previous one do not trigger a repair. */
-function timeForUpstream({ nowMs }: Context, { upstream }: StandbyStatus, target: FollowTarget): Partial<Memory> {
-  return upstream === undefined || sameUpstream(upstream, target.upstream) ? {} : { notStreamingSinceMs: nowMs };
 }
 
 /** Rule R40. */
@@ -157,34 +164,6 @@ export function followLeader(ctx: Context): Ruling | undefined {
   if (ctx.nowMs < ctx.mem.holdOffMs)
     return { why: 'could not change the upstream; waiting to retry', wakeInMs: ctx.mem.holdOffMs - ctx.nowMs };
   return startFollowing(ctx, it.standby, target);
-}
-
-function startFollowing(ctx: Context, standby: StandbyStatus, target: FollowTarget): Ruling {
-  return {
-    why: `following ${target.member}`,
-    level: 'DEBUG',
-    steps: [startJob(ctx, { kind: 'follow', follow: target, settings: settingsWith(ctx, undefined) }, LIMITS.followMs)],
-    memory: { ...settingsGiven(ctx), ...timeForUpstream(ctx, standby, target), role: 'replica' },
-    events: [{ kind: 'member.following', text: `${ctx.me} is now following ${target.member}` }],
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
-/** An election may follow at once, and slot work would hold up the loop. */
-function hasJustLostStream({ mem, nowMs, standby }: Context): boolean {
-  const lostMs = mem.hasStreamed && standby?.receiverRuns === false ? mem.notStreamingSinceMs : undefined;
-  return lostMs !== undefined && nowMs - lostMs < LIMITS.refusedMs;
-}
-
-/**
- * Rule R50. Keeps and advances the other members' slots, so that they exist after a promotion. Drops nothing until the leader is
- * running.
- */
-export function keepSlots(ctx: Context): Ruling | undefined {
-  const task = following(ctx) === undefined || hasJustLostStream(ctx) ? undefined : slotTask(ctx, !leaderServes(ctx));
-  if (task === undefined) return undefined;
-  const { why, level, steps, memory, events } = task;
-  return { why, level, steps, memory, events, wakeInMs: LIMITS.primaryQuietMs };
 }
 
 /** Rule R57. */
@@ -209,6 +188,10 @@ export function applyConfig(ctx: Context): Ruling | undefined {
     memory: settingsGiven(ctx),
     wakeInMs: LIMITS.primaryQuietMs,
   };
+}
+
+function upstreamName({ topology, me }: Context, { leader }: Following): string {
+  return whomToFollow(topology, me) ?? leader.name;
 }
 
 /** Rule R80. After a failed connection, a standby waits several seconds before it retries. A reload ends that wait. */
@@ -250,6 +233,23 @@ export function endHungReceiver(ctx: Context): Ruling | undefined {
     memory: { connectingSinceMs: undefined },
     wakeInMs: LIMITS.paceMs,
   };
+}
+
+/** An election may follow at once, and slot work would hold up the loop. */
+function hasJustLostStream({ mem, nowMs, standby }: Context): boolean {
+  const lostMs = mem.hasStreamed && standby?.receiverRuns === false ? mem.notStreamingSinceMs : undefined;
+  return lostMs !== undefined && nowMs - lostMs < LIMITS.refusedMs;
+}
+
+/**
+ * Rule R50. Keeps and advances the other members' slots, so that they exist after a promotion. Drops nothing until the leader is
+ * running.
+ */
+export function keepSlots(ctx: Context): Ruling | undefined {
+  const task = following(ctx) === undefined || hasJustLostStream(ctx) ? undefined : slotTask(ctx, !leaderServes(ctx));
+  if (task === undefined) return undefined;
+  const { why, level, steps, memory, events } = task;
+  return { why, level, steps, memory, events, wakeInMs: LIMITS.primaryQuietMs };
 }
 
 /** Rule R90. */

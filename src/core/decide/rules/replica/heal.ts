@@ -96,15 +96,15 @@ export function reinitialize(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Rule M20. Stops a read-only server so that its data can be replaced. */
-export function stopForRepair(ctx: Context): Ruling | undefined {
-  const { postgres } = ctx.obs;
-  const { reclone } = ctx.mem;
-  if (reclone === undefined || postgres.postmaster === undefined || ctx.mayWrite) return undefined;
-  if (ctx.paused && reclone.cause !== 'reinitialize') return undefined;
-  if (repairSource(ctx) === undefined) return undefined;
-  if (reclone.cause === 'reinitialize') return stopForReinitialize(ctx, reclone.why);
-  return stopToReclone(ctx, 'fast', reclone.why);
+/** Rule M10. Files that are not a readable cluster are moved aside only when an operator requests a reinit. */
+export function setAsideForeign(ctx: Context): Ruling | undefined {
+  const { kind } = ctx.obs.postgres.data;
+  const isAsked = ctx.mem.reclone?.cause === 'reinitialize' && ctx.leader !== undefined;
+  if (!isAsked || (kind !== 'foreign' && kind !== 'unreadable') || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
+  return {
+    why: 'reinitialize: moving aside the contents of the data directory',
+    steps: [setAsideStep(ctx, { work: 'diverged' }, 'moveAside')],
+  };
 }
 
 /** A synchronous standby is replaced first. If the leader fails meanwhile, the election needs its vote. */
@@ -120,15 +120,15 @@ function stopToReclone(ctx: Context, mode: 'fast' | 'immediate', reason: string)
   return { why, steps: [startJob(ctx, { kind: 'stop', mode, checkpointFirst: false, why }, LIMITS.stopMs)] };
 }
 
-/** Rule M10. Files that are not a readable cluster are moved aside only when an operator requests a reinit. */
-export function setAsideForeign(ctx: Context): Ruling | undefined {
-  const { kind } = ctx.obs.postgres.data;
-  const isAsked = ctx.mem.reclone?.cause === 'reinitialize' && ctx.leader !== undefined;
-  if (!isAsked || (kind !== 'foreign' && kind !== 'unreadable') || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
-  return {
-    why: 'reinitialize: moving aside the contents of the data directory',
-    steps: [setAsideStep(ctx, { work: 'diverged' }, 'moveAside')],
-  };
+/** Rule M20. Stops a read-only server so that its data can be replaced. */
+export function stopForRepair(ctx: Context): Ruling | undefined {
+  const { postgres } = ctx.obs;
+  const { reclone } = ctx.mem;
+  if (reclone === undefined || postgres.postmaster === undefined || ctx.mayWrite) return undefined;
+  if (ctx.paused && reclone.cause !== 'reinitialize') return undefined;
+  if (repairSource(ctx) === undefined) return undefined;
+  if (reclone.cause === 'reinitialize') return stopForReinitialize(ctx, reclone.why);
+  return stopToReclone(ctx, 'fast', reclone.why);
 }
 
 /** Rule M30. Stops a standby that is still starting after its start job was cancelled, or that a previous agent started. */
@@ -182,6 +182,10 @@ function switchUpstream(ctx: Context, detour: Detour, why: string): Ruling {
   return { why, level: 'DEBUG', memory: { ...memory, detour, notStreamingSinceMs: ctx.nowMs }, events, wakeInMs: 0 };
 }
 
+function hasRefetched({ mem, standby }: Context): boolean {
+  return standby !== undefined && mem.refetchedLsn === standby.replayedLsn;
+}
+
 /**
  * Rule M35. A full clone is expensive, and the leader may still have WAL that a cascading upstream has removed. The leader is
  * tried only once, because this member may not be able to reach it.
@@ -202,8 +206,17 @@ export function makeDetour(ctx: Context): Ruling | undefined {
   return switchUpstream(ctx, { term: leader.term, hasFailed: false }, why);
 }
 
-function hasRefetched({ mem, standby }: Context): boolean {
-  return standby !== undefined && mem.refetchedLsn === standby.replayedLsn;
+/** Only stops the server. The rules for a stopped member start it again. */
+function restartStandby(ctx: Context, problem: Problem, purpose: string, noted: Partial<Memory>): Ruling {
+  const { memory, events } = healing(ctx, 'stream', 1, problem);
+  const why = `restarting PostgreSQL to ${purpose}`;
+  return {
+    why,
+    steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)],
+    memory: { ...memory, ...noted, notStreamingSinceMs: ctx.nowMs, progress: undefined },
+    events,
+    wakeInMs: LIMITS.paceMs,
+  };
 }
 
 /**
@@ -220,19 +233,6 @@ export function refetchWal(ctx: Context): Ruling | undefined {
   return restartStandby(ctx, problem, 'fetch damaged WAL again', { refetchedLsn: it.standby.replayedLsn });
 }
 
-/**
- * Rule M38. Each new WAL receiver loads its library from disk, and that of a newer minor version may not fit the running server.
- * The restart keeps all WAL, so the member stays in /sync. Commits may be waiting for it.
- */
-export function restartForLibrary(ctx: Context): Ruling | undefined {
-  const { trouble } = ctx.obs.postgres;
-  if (trouble?.kind !== 'receiverLibrary' || notStreaming(ctx) === undefined) return undefined;
-  // Damaged WAL also ends a stream. M37 then restarts the server, after it has left /sync.
-  if (ctx.standby?.hasUnreadableWal === true) return undefined;
-  if (ctx.paused || ctx.mem.restartedForLibrary || !hasLeaderOutlivedStream(ctx)) return undefined;
-  return restartStandby(ctx, troubleProblem(trouble), 'load its WAL receiver', { restartedForLibrary: true });
-}
-
 /** The stream also ends when the leader fails. A restart would then delay the election, which needs no WAL receiver. */
 function hasLeaderOutlivedStream({ leader, held, obs, mem, nowMs, config }: Context): boolean {
   const endedMs = mem.notStreamingSinceMs ?? nowMs;
@@ -244,17 +244,17 @@ function hasLeaderOutlivedStream({ leader, held, obs, mem, nowMs, config }: Cont
   return answer.atMs > endedMs + LIMITS.primaryQuietMs;
 }
 
-/** Only stops the server. The rules for a stopped member start it again. */
-function restartStandby(ctx: Context, problem: Problem, purpose: string, noted: Partial<Memory>): Ruling {
-  const { memory, events } = healing(ctx, 'stream', 1, problem);
-  const why = `restarting PostgreSQL to ${purpose}`;
-  return {
-    why,
-    steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)],
-    memory: { ...memory, ...noted, notStreamingSinceMs: ctx.nowMs, progress: undefined },
-    events,
-    wakeInMs: LIMITS.paceMs,
-  };
+/**
+ * Rule M38. Each new WAL receiver loads its library from disk, and that of a newer minor version may not fit the running server.
+ * The restart keeps all WAL, so the member stays in /sync. Commits may be waiting for it.
+ */
+export function restartForLibrary(ctx: Context): Ruling | undefined {
+  const { trouble } = ctx.obs.postgres;
+  if (trouble?.kind !== 'receiverLibrary' || notStreaming(ctx) === undefined) return undefined;
+  // Damaged WAL also ends a stream. M37 then restarts the server, after it has left /sync.
+  if (ctx.standby?.hasUnreadableWal === true) return undefined;
+  if (ctx.paused || ctx.mem.restartedForLibrary || !hasLeaderOutlivedStream(ctx)) return undefined;
+  return restartStandby(ctx, troubleProblem(trouble), 'load its WAL receiver', { restartedForLibrary: true });
 }
 
 /** Rule M40. Neither the leader nor an archive can supply the missing WAL. */
@@ -290,14 +290,6 @@ export function leaveForClone(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Rule M50. Reports why replication is down, with a hint. PostgreSQL keeps retrying in the meantime. */
-export function reportProblem(ctx: Context): Ruling | undefined {
-  const problem = replicationProblem(ctx);
-  if (problem === undefined || ctx.mem.healing?.why === withHint(problem)) return undefined;
-  const rung = ctx.obs.postgres.trouble?.kind === 'walRemoved' ? 'archive' : 'stream';
-  return { ...asDebug(problem), ...healing(ctx, rung, 1, problem), wakeInMs: LIMITS.nudgeMs };
-}
-
 function replicationProblem(ctx: Context): Problem | undefined {
   const it = notStreaming(ctx);
   if (it !== undefined && it.forMs >= LIMITS.reportMs) return whyNotStreaming(ctx, it.standby);
@@ -316,4 +308,12 @@ function whyNotStreaming(ctx: Context, { replayStall }: StandbyStatus): Problem 
   return REPLICATION_ERRORS.notStreaming({
     upstream: targetToFollow(ctx)?.member ?? repairSource(ctx)?.name ?? 'the upstream',
   });
+}
+
+/** Rule M50. Reports why replication is down, with a hint. PostgreSQL keeps retrying in the meantime. */
+export function reportProblem(ctx: Context): Ruling | undefined {
+  const problem = replicationProblem(ctx);
+  if (problem === undefined || ctx.mem.healing?.why === withHint(problem)) return undefined;
+  const rung = ctx.obs.postgres.trouble?.kind === 'walRemoved' ? 'archive' : 'stream';
+  return { ...asDebug(problem), ...healing(ctx, rung, 1, problem), wakeInMs: LIMITS.nudgeMs };
 }

@@ -36,6 +36,15 @@ type Repair =
       readonly replacesAll: boolean;
     };
 
+/** Rule D52. Several starts have failed, and PostgreSQL reports that recovery is impossible. */
+export function giveUpBroken(ctx: Context): Ruling | undefined {
+  const { trouble } = ctx.obs.postgres;
+  if (controlOf(ctx) === undefined || ctx.mem.reclone !== undefined || trouble?.kind !== 'broken') return undefined;
+  if (repairSource(ctx)?.serves !== true || ctx.mem.startTries < LIMITS.startTries) return undefined;
+  if (ctx.held !== undefined && !leadsStandby(ctx)) return undefined;
+  return recloneBroken(trouble.text);
+}
+
 function pendingRepair(ctx: Context): Repair | undefined {
   const control = controlOf(ctx);
   const source = repairSource(ctx);
@@ -67,14 +76,6 @@ export function waitForLeader(ctx: Context): Ruling | undefined {
   return it?.kind === 'wait' ? { why: it.why, wakeInMs: LIMITS.primaryQuietMs } : undefined;
 }
 
-/** Rule D54. */
-export function leaveSync(ctx: Context): Ruling | undefined {
-  const it = pendingRepair(ctx);
-  if (it?.kind !== 'giveUp' || !isVoter(ctx)) return undefined;
-  if (ctx.held !== undefined) return giveUpSync(ctx, ctx.held.term, it.why);
-  return leaveSyncForRepair(ctx, it.why);
-}
-
 /** A standby leader that must adopt the remote cluster's history deletes /sync, which no election needs any more. */
 function giveUpSync(ctx: Context, term: number, because: string): Ruling | undefined {
   // The divergence is recorded first. If there is none, /sync stays until the remote cluster is being followed.
@@ -84,6 +85,14 @@ function giveUpSync(ctx: Context, term: number, because: string): Ruling | undef
     steps: [{ kind: 'deleteSync', term, revision: ctx.view?.sync.revision ?? 0 }],
     wakeInMs: LIMITS.paceMs,
   };
+}
+
+/** Rule D54. */
+export function leaveSync(ctx: Context): Ruling | undefined {
+  const it = pendingRepair(ctx);
+  if (it?.kind !== 'giveUp' || !isVoter(ctx)) return undefined;
+  if (ctx.held !== undefined) return giveUpSync(ctx, ctx.held.term, it.why);
+  return leaveSyncForRepair(ctx, it.why);
 }
 
 /** The local WAL is on a timeline that a winner left too early. */
@@ -135,19 +144,6 @@ export function holdDiverged(ctx: Context): Ruling | undefined {
     id: recorded.id,
   });
   return { ...asError(problem), ...healing(ctx, 'rewind', 1, problem), wakeInMs: LIMITS.heldLookMs };
-}
-
-/** Rule D60. Runs pg_rewind if possible. Otherwise moves the data aside so that the member is cloned again. */
-export function rewindOrClone(ctx: Context): Ruling | undefined {
-  const it = pendingRepair(ctx);
-  const recorded = recordedHere(ctx);
-  if (it?.kind !== 'giveUp' || recorded === undefined) return undefined;
-  if (it.replacesAll) return replaceData(ctx, it.why, recorded.id, disposalForReclone(ctx));
-  const obstacle = obstacleToRewind(ctx, it.control);
-  if (obstacle !== undefined) return withoutRewind(ctx, obstacle.problem, `${it.why}; ${obstacle.why}`, recorded.id);
-  if (givesUpUnstartedRewind(ctx))
-    return replaceData(ctx, `${it.why}; pg_rewind could not be started`, recorded.id, 'moveAside');
-  return rewindWhenReady(ctx, it.why, recorded.id);
 }
 
 function rewindWhenReady(ctx: Context, because: string, id: string): Ruling {
@@ -208,11 +204,15 @@ function replaceData(ctx: Context, why: string, id: string, disposal: Disposal):
   };
 }
 
-/** Rule D52. Several starts have failed, and PostgreSQL reports that recovery is impossible. */
-export function giveUpBroken(ctx: Context): Ruling | undefined {
-  const { trouble } = ctx.obs.postgres;
-  if (controlOf(ctx) === undefined || ctx.mem.reclone !== undefined || trouble?.kind !== 'broken') return undefined;
-  if (repairSource(ctx)?.serves !== true || ctx.mem.startTries < LIMITS.startTries) return undefined;
-  if (ctx.held !== undefined && !leadsStandby(ctx)) return undefined;
-  return recloneBroken(trouble.text);
+/** Rule D60. Runs pg_rewind if possible. Otherwise moves the data aside so that the member is cloned again. */
+export function rewindOrClone(ctx: Context): Ruling | undefined {
+  const it = pendingRepair(ctx);
+  const recorded = recordedHere(ctx);
+  if (it?.kind !== 'giveUp' || recorded === undefined) return undefined;
+  if (it.replacesAll) return replaceData(ctx, it.why, recorded.id, disposalForReclone(ctx));
+  const obstacle = obstacleToRewind(ctx, it.control);
+  if (obstacle !== undefined) return withoutRewind(ctx, obstacle.problem, `${it.why}; ${obstacle.why}`, recorded.id);
+  if (givesUpUnstartedRewind(ctx))
+    return replaceData(ctx, `${it.why}; pg_rewind could not be started`, recorded.id, 'moveAside');
+  return rewindWhenReady(ctx, it.why, recorded.id);
 }

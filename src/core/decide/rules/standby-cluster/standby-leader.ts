@@ -24,11 +24,6 @@ interface StandbyLeader {
   readonly standby: StandbyStatus;
 }
 
-function standbyLeader(ctx: Context): StandbyLeader | undefined {
-  if (!leadsStandby(ctx) || ctx.held === undefined || ctx.standby === undefined) return undefined;
-  return { held: ctx.held, standby: ctx.standby };
-}
-
 /** Rule C10. Stops the primary, after which no commit is acknowledged here. It keeps the leader lock. */
 export function demote(ctx: Context): Ruling | undefined {
   if (ctx.config.standbyCluster === undefined || ctx.paused || ctx.held === undefined || ctx.primary === undefined)
@@ -64,6 +59,52 @@ export function standDown(ctx: Context): Ruling | undefined {
     memory: { servingTerm: undefined, switchover: undefined },
     wakeInMs: LIMITS.paceMs,
   };
+}
+
+/** Cancelling a switchover between clusters relies on this: a term that is older than the permission to promote never promotes. */
+function isTermOver({ config, mem, view, held }: Context): boolean {
+  if (config.standbyCluster !== undefined || held === undefined) return false;
+  const record = view?.clusterSwitch;
+  return mem.standbyLedMs !== undefined || (record?.value?.phase === 'promoting' && held.term < record.revision);
+}
+
+/**
+ * Rule C20. Roles do not change automatically in maintenance mode, so the standby leader keeps its term until the cluster is
+ * resumed.
+ */
+export function awaitResume(ctx: Context): Ruling | undefined {
+  if (!ctx.paused || !isTermOver(ctx) || ctx.standby === undefined) return undefined;
+  return {
+    why: 'PAUSE: standby_cluster was removed from the configuration; promotion waits until the cluster is resumed',
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
+}
+
+/**
+ * Rule C25. The cluster is no longer a standby cluster. The promotion needs a new term, with a guard, an unused timeline and the
+ * current /sync.
+ */
+export function endTerm(ctx: Context): Ruling | undefined {
+  const { held } = ctx;
+  if (!isTermOver(ctx) || held === undefined || ctx.standby === undefined) return undefined;
+  return {
+    why: 'standby_cluster was removed from the configuration; releasing the leader lock to elect a primary',
+    level: 'DEBUG',
+    steps: [releaseStep(ctx, held.term, undefined)],
+    events: [
+      {
+        kind: 'leader.released',
+        text: `standby_cluster was removed from the configuration; ${ctx.me} is releasing the leader lock to elect a primary`,
+        evidence: { reign: held.term },
+      },
+    ],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+function standbyLeader(ctx: Context): StandbyLeader | undefined {
+  if (!leadsStandby(ctx) || ctx.held === undefined || ctx.standby === undefined) return undefined;
+  return { held: ctx.held, standby: ctx.standby };
 }
 
 /**
@@ -145,6 +186,20 @@ export function applyConfig(ctx: Context): Ruling | undefined {
   };
 }
 
+/** Rule C60. After a failed connection, a standby waits several seconds before it retries. A reload ends that wait. */
+export function retryConnection(ctx: Context): Ruling | undefined {
+  const it = standbyLeader(ctx);
+  if (it === undefined || it.standby.receiverRuns || it.standby.upstream === undefined) return undefined;
+  if (ctx.nowMs - ctx.mem.nudgedMs < LIMITS.nudgeRemoteMs) return undefined;
+  return {
+    why: `not connected to ${remoteToFollow(ctx)?.member}; reloading PostgreSQL to retry now`,
+    level: 'DEBUG',
+    steps: [{ kind: 'applySettings', settings: settingsWith(ctx, undefined) }],
+    memory: { nudgedMs: ctx.nowMs },
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
+}
+
 /** WAL now comes from the remote cluster, so this cluster's former synchronous standbys no longer matter. */
 function isFollowing(ctx: Context, { receiver, replayedAll }: StandbyStatus): boolean {
   if (isDemotedForSwitch(ctx.view)) return false;
@@ -192,20 +247,6 @@ export function upkeep(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Rule C60. After a failed connection, a standby waits several seconds before it retries. A reload ends that wait. */
-export function retryConnection(ctx: Context): Ruling | undefined {
-  const it = standbyLeader(ctx);
-  if (it === undefined || it.standby.receiverRuns || it.standby.upstream === undefined) return undefined;
-  if (ctx.nowMs - ctx.mem.nudgedMs < LIMITS.nudgeRemoteMs) return undefined;
-  return {
-    why: `not connected to ${remoteToFollow(ctx)?.member}; reloading PostgreSQL to retry now`,
-    level: 'DEBUG',
-    steps: [{ kind: 'applySettings', settings: settingsWith(ctx, undefined) }],
-    memory: { nudgedMs: ctx.nowMs },
-    wakeInMs: LIMITS.primaryQuietMs,
-  };
-}
-
 /** Rule C90. */
 export function stayLeader(ctx: Context): Ruling | undefined {
   if (!leadsStandby(ctx) || ctx.obs.postgres.postmaster === undefined) return undefined;
@@ -220,45 +261,4 @@ export function stayLeader(ctx: Context): Ruling | undefined {
       wakeInMs: LIMITS.primaryQuietMs,
     };
   return { why: `no action. I am (${ctx.me}), the standby leader with the lock`, wakeInMs: LIMITS.primaryQuietMs };
-}
-
-/** Cancelling a switchover between clusters relies on this: a term that is older than the permission to promote never promotes. */
-function isTermOver({ config, mem, view, held }: Context): boolean {
-  if (config.standbyCluster !== undefined || held === undefined) return false;
-  const record = view?.clusterSwitch;
-  return mem.standbyLedMs !== undefined || (record?.value?.phase === 'promoting' && held.term < record.revision);
-}
-
-/**
- * Rule C25. The cluster is no longer a standby cluster. The promotion needs a new term, with a guard, an unused timeline and the
- * current /sync.
- */
-export function endTerm(ctx: Context): Ruling | undefined {
-  const { held } = ctx;
-  if (!isTermOver(ctx) || held === undefined || ctx.standby === undefined) return undefined;
-  return {
-    why: 'standby_cluster was removed from the configuration; releasing the leader lock to elect a primary',
-    level: 'DEBUG',
-    steps: [releaseStep(ctx, held.term, undefined)],
-    events: [
-      {
-        kind: 'leader.released',
-        text: `standby_cluster was removed from the configuration; ${ctx.me} is releasing the leader lock to elect a primary`,
-        evidence: { reign: held.term },
-      },
-    ],
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
-/**
- * Rule C20. Roles do not change automatically in maintenance mode, so the standby leader keeps its term until the cluster is
- * resumed.
- */
-export function awaitResume(ctx: Context): Ruling | undefined {
-  if (!ctx.paused || !isTermOver(ctx) || ctx.standby === undefined) return undefined;
-  return {
-    why: 'PAUSE: standby_cluster was removed from the configuration; promotion waits until the cluster is resumed',
-    wakeInMs: LIMITS.primaryQuietMs,
-  };
 }

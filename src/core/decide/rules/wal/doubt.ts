@@ -24,98 +24,6 @@ import {
   shortfallOf,
 } from '../../questions/wal/wal-state.ts';
 
-function doubted(ctx: Context): Vacant | undefined {
-  const it = vacant(ctx);
-  if (it === undefined || ctx.paused || forcedCandidate(it.view) === ctx.me) return undefined;
-  return it.standby.replayedAll && isInDoubt(ctx, it.view, it.standby) ? it : undefined;
-}
-
-function hasVoted({ me }: Context, { view }: Vacant): boolean {
-  return currentVotes(view).some(({ name }) => name === me);
-}
-
-/** Sources that failed are tried again after a while. */
-function fetchOf({ mem: { walFetch }, nowMs }: Context, { view }: Vacant): WalFetch {
-  const term = view.term.revision;
-  const isCurrent =
-    walFetch?.term === term && (walFetch.source !== undefined || nowMs - walFetch.sinceMs < LIMITS.holdOffMaxMs);
-  return isCurrent ? walFetch : { term, source: undefined, sinceMs: nowMs, failed: [] };
-}
-
-function bestSource(ctx: Context, it: Vacant): WalSource | undefined {
-  const { failed } = fetchOf(ctx, it);
-  return sourcesBeyond(ctx, it, positionOf(it.standby)).find(
-    ({ name }) => !failed.includes(name) && followTarget(ctx, name) !== undefined,
-  );
-}
-
-function waitAfterLoss(ctx: Context): Ruling | undefined {
-  const { walLoss } = ctx.mem;
-  if (walLoss === undefined || lossWaitMs(ctx) === 0) return undefined;
-  return { ...asError(lossProblem(walLoss)), wakeInMs: LIMITS.primaryQuietMs };
-}
-
-/** Rule V09. A standby passes on no confirmations, so streaming from one cannot acknowledge a commit of the old primary. */
-export function fetchWal(ctx: Context): Ruling | undefined {
-  const it = doubted(ctx);
-  // While the leader key exists, arriving WAL would count as a sign of the leader's life.
-  if (it === undefined || it.suspicion !== undefined || waitAfterLoss(ctx) !== undefined) return undefined;
-  if (hasVoted(ctx, it) && shortfallOf(ctx, it.view, it.standby) === undefined) return undefined;
-  const source = bestSource(ctx, it);
-  return source && (giveUpSource(ctx, fetchOf(ctx, it), source) ?? streamFrom(ctx, it, source));
-}
-
-function giveUpSource({ mem, nowMs }: Context, fetch: WalFetch, { name }: WalSource): Ruling | undefined {
-  const movedMs = Math.max(fetch.sinceMs, mem.progress?.atMs ?? 0);
-  if (fetch.source !== name || nowMs - movedMs < LIMITS.fetchStalledMs) return undefined;
-  const walFetch = { ...fetch, source: undefined, sinceMs: nowMs, failed: [...fetch.failed, name] };
-  return {
-    why: `could not fetch WAL from ${name}; see the PostgreSQL log`,
-    level: 'WARNING',
-    memory: { walFetch },
-    wakeInMs: 0,
-  };
-}
-
-function streamFrom(ctx: Context, it: Vacant, { name, position }: WalSource): Ruling {
-  const fetch = fetchOf(ctx, it);
-  const target = followTarget(ctx, name);
-  const isChosen = fetch.source === name;
-  const isWaiting = isChosen && (sameUpstream(it.standby.upstream, target?.upstream) || ctx.nowMs < ctx.mem.holdOffMs);
-  const follow = target && { ...target, slot: undefined };
-  return {
-    why: `leader election: fetching WAL up to ${positionToText(position)} from ${name} before voting`,
-    steps: isWaiting
-      ? []
-      : [startJob(ctx, { kind: 'follow', follow, settings: settingsWith(ctx, undefined) }, LIMITS.followMs)],
-    memory: isChosen ? {} : { walFetch: { ...fetch, source: name, sinceMs: ctx.nowMs } },
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
-/** Rule V22. PostgreSQL requests WAL again only after a restart. That also hides the damage, so a source must have all of it. */
-export function restartToFetch(ctx: Context): Ruling | undefined {
-  const it = vacant(ctx);
-  if (it === undefined || ctx.paused || ctx.leader !== undefined || !isVoter(ctx) || !isWalUnreadable(ctx))
-    return undefined;
-  const { timeline, replayedLsn } = it.standby;
-  if (
-    it.waitedMs < LIMITS.rivalWaitMs ||
-    ctx.mem.refetchedLsn === replayedLsn ||
-    forcedCandidate(it.view) !== undefined
-  )
-    return undefined;
-  const [source] = sourcesBeyond(ctx, it, { timeline, lsn: replayedLsn });
-  if (source === undefined || comparePositions(source.position, positionOf(it.standby)) < 0) return undefined;
-  const why = `restarting PostgreSQL to fetch damaged WAL again from ${source.name}`;
-  return {
-    why,
-    level: 'WARNING',
-    steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)],
-    memory: { refetchedLsn: replayedLsn },
-  };
-}
-
 /** The last restartpoint of a standby that has been starting for long. */
 function slowStartAt({ obs, mem, nowMs, mayWrite }: Context): WalPosition | undefined {
   const { data, starting } = obs.postgres;
@@ -164,6 +72,98 @@ export function fetchToStart(ctx: Context): Ruling | undefined {
   };
 }
 
+function doubted(ctx: Context): Vacant | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || ctx.paused || forcedCandidate(it.view) === ctx.me) return undefined;
+  return it.standby.replayedAll && isInDoubt(ctx, it.view, it.standby) ? it : undefined;
+}
+
+function hasVoted({ me }: Context, { view }: Vacant): boolean {
+  return currentVotes(view).some(({ name }) => name === me);
+}
+
+/** Sources that failed are tried again after a while. */
+function fetchOf({ mem: { walFetch }, nowMs }: Context, { view }: Vacant): WalFetch {
+  const term = view.term.revision;
+  const isCurrent =
+    walFetch?.term === term && (walFetch.source !== undefined || nowMs - walFetch.sinceMs < LIMITS.holdOffMaxMs);
+  return isCurrent ? walFetch : { term, source: undefined, sinceMs: nowMs, failed: [] };
+}
+
+function bestSource(ctx: Context, it: Vacant): WalSource | undefined {
+  const { failed } = fetchOf(ctx, it);
+  return sourcesBeyond(ctx, it, positionOf(it.standby)).find(
+    ({ name }) => !failed.includes(name) && followTarget(ctx, name) !== undefined,
+  );
+}
+
+function waitAfterLoss(ctx: Context): Ruling | undefined {
+  const { walLoss } = ctx.mem;
+  if (walLoss === undefined || lossWaitMs(ctx) === 0) return undefined;
+  return { ...asError(lossProblem(walLoss)), wakeInMs: LIMITS.primaryQuietMs };
+}
+
+function giveUpSource({ mem, nowMs }: Context, fetch: WalFetch, { name }: WalSource): Ruling | undefined {
+  const movedMs = Math.max(fetch.sinceMs, mem.progress?.atMs ?? 0);
+  if (fetch.source !== name || nowMs - movedMs < LIMITS.fetchStalledMs) return undefined;
+  const walFetch = { ...fetch, source: undefined, sinceMs: nowMs, failed: [...fetch.failed, name] };
+  return {
+    why: `could not fetch WAL from ${name}; see the PostgreSQL log`,
+    level: 'WARNING',
+    memory: { walFetch },
+    wakeInMs: 0,
+  };
+}
+
+function streamFrom(ctx: Context, it: Vacant, { name, position }: WalSource): Ruling {
+  const fetch = fetchOf(ctx, it);
+  const target = followTarget(ctx, name);
+  const isChosen = fetch.source === name;
+  const isWaiting = isChosen && (sameUpstream(it.standby.upstream, target?.upstream) || ctx.nowMs < ctx.mem.holdOffMs);
+  const follow = target && { ...target, slot: undefined };
+  return {
+    why: `leader election: fetching WAL up to ${positionToText(position)} from ${name} before voting`,
+    steps: isWaiting
+      ? []
+      : [startJob(ctx, { kind: 'follow', follow, settings: settingsWith(ctx, undefined) }, LIMITS.followMs)],
+    memory: isChosen ? {} : { walFetch: { ...fetch, source: name, sinceMs: ctx.nowMs } },
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** Rule V09. A standby passes on no confirmations, so streaming from one cannot acknowledge a commit of the old primary. */
+export function fetchWal(ctx: Context): Ruling | undefined {
+  const it = doubted(ctx);
+  // While the leader key exists, arriving WAL would count as a sign of the leader's life.
+  if (it === undefined || it.suspicion !== undefined || waitAfterLoss(ctx) !== undefined) return undefined;
+  if (hasVoted(ctx, it) && shortfallOf(ctx, it.view, it.standby) === undefined) return undefined;
+  const source = bestSource(ctx, it);
+  return source && (giveUpSource(ctx, fetchOf(ctx, it), source) ?? streamFrom(ctx, it, source));
+}
+
+/** Rule V22. PostgreSQL requests WAL again only after a restart. That also hides the damage, so a source must have all of it. */
+export function restartToFetch(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || ctx.paused || ctx.leader !== undefined || !isVoter(ctx) || !isWalUnreadable(ctx))
+    return undefined;
+  const { timeline, replayedLsn } = it.standby;
+  if (
+    it.waitedMs < LIMITS.rivalWaitMs ||
+    ctx.mem.refetchedLsn === replayedLsn ||
+    forcedCandidate(it.view) !== undefined
+  )
+    return undefined;
+  const [source] = sourcesBeyond(ctx, it, { timeline, lsn: replayedLsn });
+  if (source === undefined || comparePositions(source.position, positionOf(it.standby)) < 0) return undefined;
+  const why = `restarting PostgreSQL to fetch damaged WAL again from ${source.name}`;
+  return {
+    why,
+    level: 'WARNING',
+    steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)],
+    memory: { refetchedLsn: replayedLsn },
+  };
+}
+
 function waitWhileShort(ctx: Context, { view, standby }: Vacant): Ruling | undefined {
   const needed = shortfallOf(ctx, view, standby);
   if (needed === undefined) return undefined;
@@ -198,14 +198,6 @@ export function withholdVote(ctx: Context): Ruling | undefined {
   return isCovered ? undefined : waitWhileShort(ctx, it);
 }
 
-/** Rule V62. */
-export function stayReplica(ctx: Context): Ruling | undefined {
-  const it = vacant(ctx);
-  if (it === undefined || forcedCandidate(it.view) === ctx.me) return undefined;
-  if (isKeptAhead(ctx)) return asError(REPLICATION_ERRORS.aheadOfPrimary({ member: ctx.me }));
-  return waitAfterLoss(ctx) ?? waitWhileShort(ctx, it) ?? yieldToReadable(ctx, it);
-}
-
 /** Without synchronous replication a member with unreadable WAL may lead, but one that can read more goes first. */
 function yieldToReadable(ctx: Context, it: Vacant): Ruling | undefined {
   const { hasUnreadableWal, timeline, replayedLsn } = it.standby;
@@ -214,4 +206,12 @@ function yieldToReadable(ctx: Context, it: Vacant): Ruling | undefined {
   return (
     source && { why: `leaving the leader lock to ${source.name}, which can read more WAL`, wakeInMs: LIMITS.paceMs }
   );
+}
+
+/** Rule V62. */
+export function stayReplica(ctx: Context): Ruling | undefined {
+  const it = vacant(ctx);
+  if (it === undefined || forcedCandidate(it.view) === ctx.me) return undefined;
+  if (isKeptAhead(ctx)) return asError(REPLICATION_ERRORS.aheadOfPrimary({ member: ctx.me }));
+  return waitAfterLoss(ctx) ?? waitWhileShort(ctx, it) ?? yieldToReadable(ctx, it);
 }

@@ -25,8 +25,83 @@ import {
   lossWaitMs,
 } from '../../questions/wal/wal-state.ts';
 
+function keptAhead(ctx: Context): Ruling {
+  const problem = REPLICATION_ERRORS.aheadOfPrimary({ member: ctx.me });
+  const ruling = { ...asError(problem), wakeInMs: LIMITS.primaryQuietMs };
+  const request = ctx.obs.requests.find(({ kind }) => kind === 'restart');
+  if (request !== undefined)
+    return { ...ruling, steps: [{ kind: 'answer', requestId: request.id, ok: false, text: problem.message }] };
+  if (ctx.standby?.upstream !== undefined && ctx.nowMs >= ctx.mem.holdOffMs)
+    return {
+      ...ruling,
+      steps: [startJob(ctx, { kind: 'cutOff', settings: settingsWith(ctx, undefined) }, LIMITS.cutOffMs)],
+    };
+  if (isVoter(ctx)) return { ...leaveSyncForRepair(ctx, problem.message), ...ruling };
+  return { ...ruling, ...healing(ctx, 'stream', 1, problem) };
+}
+
+/**
+ * Rule K10. The primary's new WAL may already have overwritten the local files, so even a start without an upstream could replay it.
+ * A running server stays up, so that its rows can be copied.
+ */
+export function keepAhead(ctx: Context): Ruling | undefined {
+  if (!isKeptAhead(ctx) || ctx.paused || ctx.mayWrite || ctx.held !== undefined) return undefined;
+  if (ctx.leader === undefined && forcedCandidate(ctx.view) !== undefined && ctx.standby !== undefined)
+    return undefined;
+  // A member with a vote gives no failsafe grants.
+  return voteWithdrawal(ctx) ?? keptAhead(ctx);
+}
+
+/** Rule K20. Recovery in place would write different WAL at positions that the standbys already have. */
+export function releaseLock(ctx: Context): Ruling | undefined {
+  const { held, mem } = ctx;
+  if (mem.walLoss === undefined || held === undefined || mem.servingTerm !== held.term) return undefined;
+  if (controlOf(ctx) === undefined || ctx.view === undefined) return undefined;
+  const problem = lossProblem(mem.walLoss);
+  const text = `${ctx.me} is releasing the leader lock: ${problem.message}`;
+  return {
+    ...asDebug(problem),
+    steps: [releaseStep(ctx, held.term, undefined)],
+    memory: { resignedTerm: held.term, switchover: undefined },
+    events: [{ kind: 'leader.released', text, level: 'ERROR', problem, evidence: { reign: held.term } }],
+    wakeInMs: LIMITS.paceMs,
+  };
+}
+
+/** Why the data must not be started: it lacks WAL or files that it once had. */
+function dataLoss(ctx: Context): Problem | undefined {
+  if (ctx.mem.walLoss !== undefined) return lossProblem(ctx.mem.walLoss);
+  return controlOf(ctx) && lostFilesProblem(ctx);
+}
+
+/** Rule K30. Its pages may be newer than its WAL. pg_rewind finds changed pages only through the WAL, so it would miss them. */
+export function replaceData(ctx: Context): Ruling | undefined {
+  const { mem, leader, me, paused } = ctx;
+  const problem = dataLoss(ctx);
+  if (problem === undefined || mem.reclone !== undefined || paused) return undefined;
+  if (leader === undefined || leader.name === me) return undefined;
+  const files = mem.walLoss === undefined && ({ isForLostFiles: true } as const);
+  const reclone = { cause: 'broken', why: problem.message, fromLeader: false, ...files } as const;
+  return { ...asError(problem), memory: { reclone, recorded: undefined }, wakeInMs: 0 };
+}
+
 function recovers(job: Job | undefined): boolean {
   return job?.kind === 'recoverCrash' || jobHas(job, 'startsServer');
+}
+
+/** Rule K40. While the server stays down, pg_control lets a restarted agent find the same proof. A manual failover may need its vote. */
+export function stayDown(ctx: Context, laterRules: LaterRules): Ruling | undefined {
+  const { held, view } = ctx;
+  const problem = dataLoss(ctx);
+  if (problem === undefined || controlOf(ctx) === undefined || leadsWithoutDatabase(ctx)) return undefined;
+  const job = nextJob(ctx, laterRules);
+  if (!recovers(job)) return undefined;
+  // A start would end the record of lost files, and that member's vote says nothing.
+  const isForced =
+    ctx.mem.walLoss === undefined ? forcedCandidate(view) === ctx.me : forcedCandidate(view) !== undefined;
+  const isWaitOver = held !== undefined || isForced || lossWaitMs(ctx) === 0;
+  if (isWaitOver && job?.kind === 'startStandby' && job.follow === undefined) return undefined;
+  return { ...asError(problem), wakeInMs: LIMITS.primaryQuietMs };
 }
 
 function isDownAfterCrash(ctx: Context): boolean {
@@ -78,79 +153,4 @@ export function askStandbys(ctx: Context, laterRules: LaterRules): Ruling | unde
     probe: ctx.nowMs - ctx.mem.probedMs >= LIMITS.paceMs ? awaited : [],
     wakeInMs: LIMITS.paceMs,
   };
-}
-
-/** Rule K20. Recovery in place would write different WAL at positions that the standbys already have. */
-export function releaseLock(ctx: Context): Ruling | undefined {
-  const { held, mem } = ctx;
-  if (mem.walLoss === undefined || held === undefined || mem.servingTerm !== held.term) return undefined;
-  if (controlOf(ctx) === undefined || ctx.view === undefined) return undefined;
-  const problem = lossProblem(mem.walLoss);
-  const text = `${ctx.me} is releasing the leader lock: ${problem.message}`;
-  return {
-    ...asDebug(problem),
-    steps: [releaseStep(ctx, held.term, undefined)],
-    memory: { resignedTerm: held.term, switchover: undefined },
-    events: [{ kind: 'leader.released', text, level: 'ERROR', problem, evidence: { reign: held.term } }],
-    wakeInMs: LIMITS.paceMs,
-  };
-}
-
-/** Why the data must not be started: it lacks WAL or files that it once had. */
-function dataLoss(ctx: Context): Problem | undefined {
-  if (ctx.mem.walLoss !== undefined) return lossProblem(ctx.mem.walLoss);
-  return controlOf(ctx) && lostFilesProblem(ctx);
-}
-
-/** Rule K30. Its pages may be newer than its WAL. pg_rewind finds changed pages only through the WAL, so it would miss them. */
-export function replaceData(ctx: Context): Ruling | undefined {
-  const { mem, leader, me, paused } = ctx;
-  const problem = dataLoss(ctx);
-  if (problem === undefined || mem.reclone !== undefined || paused) return undefined;
-  if (leader === undefined || leader.name === me) return undefined;
-  const files = mem.walLoss === undefined && ({ isForLostFiles: true } as const);
-  const reclone = { cause: 'broken', why: problem.message, fromLeader: false, ...files } as const;
-  return { ...asError(problem), memory: { reclone, recorded: undefined }, wakeInMs: 0 };
-}
-
-/** Rule K40. While the server stays down, pg_control lets a restarted agent find the same proof. A manual failover may need its vote. */
-export function stayDown(ctx: Context, laterRules: LaterRules): Ruling | undefined {
-  const { held, view } = ctx;
-  const problem = dataLoss(ctx);
-  if (problem === undefined || controlOf(ctx) === undefined || leadsWithoutDatabase(ctx)) return undefined;
-  const job = nextJob(ctx, laterRules);
-  if (!recovers(job)) return undefined;
-  // A start would end the record of lost files, and that member's vote says nothing.
-  const isForced =
-    ctx.mem.walLoss === undefined ? forcedCandidate(view) === ctx.me : forcedCandidate(view) !== undefined;
-  const isWaitOver = held !== undefined || isForced || lossWaitMs(ctx) === 0;
-  if (isWaitOver && job?.kind === 'startStandby' && job.follow === undefined) return undefined;
-  return { ...asError(problem), wakeInMs: LIMITS.primaryQuietMs };
-}
-
-/**
- * Rule K10. The primary's new WAL may already have overwritten the local files, so even a start without an upstream could replay it.
- * A running server stays up, so that its rows can be copied.
- */
-export function keepAhead(ctx: Context): Ruling | undefined {
-  if (!isKeptAhead(ctx) || ctx.paused || ctx.mayWrite || ctx.held !== undefined) return undefined;
-  if (ctx.leader === undefined && forcedCandidate(ctx.view) !== undefined && ctx.standby !== undefined)
-    return undefined;
-  // A member with a vote gives no failsafe grants.
-  return voteWithdrawal(ctx) ?? keptAhead(ctx);
-}
-
-function keptAhead(ctx: Context): Ruling {
-  const problem = REPLICATION_ERRORS.aheadOfPrimary({ member: ctx.me });
-  const ruling = { ...asError(problem), wakeInMs: LIMITS.primaryQuietMs };
-  const request = ctx.obs.requests.find(({ kind }) => kind === 'restart');
-  if (request !== undefined)
-    return { ...ruling, steps: [{ kind: 'answer', requestId: request.id, ok: false, text: problem.message }] };
-  if (ctx.standby?.upstream !== undefined && ctx.nowMs >= ctx.mem.holdOffMs)
-    return {
-      ...ruling,
-      steps: [startJob(ctx, { kind: 'cutOff', settings: settingsWith(ctx, undefined) }, LIMITS.cutOffMs)],
-    };
-  if (isVoter(ctx)) return { ...leaveSyncForRepair(ctx, problem.message), ...ruling };
-  return { ...ruling, ...healing(ctx, 'stream', 1, problem) };
 }
