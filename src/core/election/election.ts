@@ -70,6 +70,7 @@ export function elect(view: ClusterView, me: Candidate, timers: ElectionTimers):
 function waitForBetter(race: Race, timers: ElectionTimers): ElectionResult | undefined {
   const better = betterThanMe(race);
   const [best] = better;
+  // I8: each turn ends, or a better candidate that never takes over would leave the cluster without a leader.
   const next = best && better[timers.turnsOver(best.name)];
   if (best === undefined || next === undefined) return undefined;
   return { kind: 'wait', for: 'better', name: best.name, why: precedence(next, ownRank(race)) };
@@ -130,6 +131,8 @@ function count({ view, me, mine, votes, polled }: Race): ElectionResult {
   const { sync } = view;
   const isNotAhead = ({ position }: { readonly position: WalPosition }): boolean =>
     comparePositions(position, me.position) <= 0;
+  // I5: a vote that is ahead does not count, or the new timeline would begin before commits that its owner has
+  // confirmed.
   const counted = [...votes.filter(isNotAhead), mine];
   if (syncSetOf(view).length === 0) {
     const ahead = [...votes, ...polled].filter((each) => !isNotAhead(each)).map((each) => each.name);
@@ -140,6 +143,8 @@ function count({ view, me, mine, votes, polled }: Race): ElectionResult {
       why: `best WAL position (${positionToText(me.position)}) of ${votesText(counted.length)}${left}`,
     };
   }
+  // I2: each takeover by a Kornak member names its winner in /sync, so no other leader has acknowledged a commit since.
+  // If a Patroni member may have led, its commits would be lost without the count below.
   if (sync.value.leader === me.name && !mayPatroniHaveLed(view, me))
     return {
       kind: 'take',
@@ -147,6 +152,9 @@ function count({ view, me, mine, votes, polled }: Race): ElectionResult {
       why: '/sync still names this member as the leader, so no other member has led since',
     };
   const agreeing = counted.length + polled.filter(isNotAhead).length;
+  // I2: any `quorum + 1` members of the sync set include one with every acknowledged commit (I6). None of those counted
+  // is ahead of this member, so it has them too. One fewer is not enough: with standbys a and b and quorum 1, a commit
+  // may have reached only a, and b would lose it by winning on its own vote.
   const needed = sync.value.quorum + 1;
   const why = `${votesText(agreeing)} from synchronous members at or behind ${positionToText(me.position)}, ${needed} needed`;
   return agreeing < needed ? { kind: 'no', why } : { kind: 'take', counted, why };

@@ -1,3 +1,26 @@
+// What etcd remembers of the last leader's WAL, and how far a member is behind it. LSNs on different timelines cannot simply be
+// subtracted, because the same LSN holds different WAL after a fork. In these drawings, LSNs grow to the right.
+//
+// 1. The member is on an older timeline (sharedReach). Its WAL counts only up to the fork, however far it goes on.
+//
+//      timeline 1  ────────┬──────────────────── member
+//      timeline 2          └──────────── published
+//                          ├── behind ──┤
+//
+// 2. The member is on a timeline that the leader's history does not contain (leftOlderAt). Where it forked is not known, so its WAL
+//    counts only up to the first known fork.
+//
+//      timeline 2      ?──────────────────────── member
+//      timeline 1  ────────┐
+//      timeline 3          └──────────── published
+//                          ├── behind ──┤
+//
+// 3. The member is on a newer timeline, whose leader has published nothing yet (reachOfNewer). The election that began that
+//    timeline gave up the WAL after the fork, so the member is not behind.
+//
+//      timeline 1  ────────┬──────────── published
+//      timeline 2          └──── member
+//                      term.from
 import type { ClusterView } from '../model/cluster.ts';
 import { type Lsn, LSN_ZERO, type WalPosition } from '../model/lsn.ts';
 
@@ -94,6 +117,8 @@ function reachOfNewer(view: ClusterView, { timeline }: WalPosition, published: L
 function sharedReach(view: ClusterView, position: WalPosition, timeline: number | undefined): bigint {
   if (timeline === undefined || position.timeline >= timeline) return position.lsn;
   const left = leftOlderAt(view, position.timeline);
+  // I3: a diverged member with a high LSN would otherwise seem to have WAL that it lacks, and pass the check of its
+  // lag.
   return left !== undefined && left < position.lsn ? left : position.lsn;
 }
 

@@ -36,6 +36,7 @@ export function markMove({ input, snapshot }: SyncContext): SyncMove | undefined
   if (input.reload === 'pending') return { why: 'waiting for PostgreSQL to reload synchronous_standby_names' };
   if (input.reload === 'overdue')
     return { why: `setting synchronous_standby_names back to ${text}`, setNames: text, mark: null };
+  // I6: a process with the old setting could release a commit after the mark without waiting for the new standby.
   const late = awaited(primary, snapshot.names);
   if (late !== undefined)
     return { why: `waiting for ${late} to load synchronous_standby_names = ${text}`, isUnread: true };

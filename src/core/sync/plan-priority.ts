@@ -33,6 +33,8 @@ export function planPriority(context: SyncContext): SyncMove | undefined {
   const kept = keptVoters(context, chosen);
   const setting = settingMove(context, { names: chosen, count: chosen.length }, formatSyncNames(chosen));
 
+  // I6: a standby leaves /sync before commits stop waiting for it. In the other order it could be elected without the
+  // commits in between.
   if (!isSame(kept, sync.voters) || sync.quorum !== 0 || sync.leader !== me) {
     const gone = sync.voters.filter((name) => !kept.includes(name)).join(', ') || sync.leader;
     const writeSync = { leader: me, voters: kept, quorum: 0 };
@@ -51,6 +53,8 @@ function admit(context: SyncContext, joining: readonly string[]): SyncMove {
   const { me, sync, holders } = snapshot;
   const mark = markMove(context);
   if (mark !== undefined) return mark;
+  // I6: a standby before the mark may lack commits that did not wait for it, and in /sync it could be elected without
+  // them.
   const passed = joining.filter((name) => holders?.has(name) === true);
   if (passed.length === 0) return { why: `waiting for ${joining.join(', ')} to catch up` };
   const voters = [...sync.voters, ...passed].toSorted();

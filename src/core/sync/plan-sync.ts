@@ -29,6 +29,8 @@ function takeCharge({ me, sync, mode, unsettled }: SyncInput): SyncMove | undefi
     const writeSync = { leader: me, voters: [], quorum: 0 };
     return { why: 'enabling synchronous replication', writeSync, mark: null };
   }
+  // I6: a read cannot rule out that the earlier write arrives later, when commits no longer wait for the standbys that
+  // it lists.
   if (!unsettled || leader !== me) return undefined;
   return {
     why: 'rewriting /sync unchanged, because the outcome of an earlier write is unknown',

@@ -61,6 +61,8 @@ export function leastQuorum(voters: readonly string[], snapshot: SyncSnapshot): 
 export function mayWaitFor(count: number, names: readonly string[], sync: SyncState, me: string): boolean {
   const electors = new Set([...sync.voters, sync.leader ?? me]);
   electors.delete(me);
+  // I6: any `count` standbys that confirm a commit must overlap any `quorum + 1` that vote. With more members than
+  // this, the two groups could be disjoint, and the winner could lack the commit.
   return electors.size === 0 || sizeOfBoth(electors, names) <= sync.quorum + count;
 }
 
@@ -72,6 +74,7 @@ export function safeSync(
   const { me } = snapshot;
   const nobody = { leader: me, voters: [], quorum: 0 };
   if (wanted.voters.length === 0) return nobody;
+  // I6: with a smaller quorum, all the voters of an election could lack an acknowledged commit.
   const least = leastQuorum(wanted.voters, snapshot);
   const quorum = wanted.quorum < wanted.voters.length ? Math.max(wanted.quorum, least) : least;
   if (quorum < wanted.voters.length) return { leader: me, voters: wanted.voters.toSorted(), quorum };

@@ -60,6 +60,7 @@ export function initialSyncNames(ctx: Context, joining: readonly string[] = []):
   const others = [...new Set([...syncSetOf(ctx.view), ...joining])].filter(
     (name) => name.toLowerCase() !== ctx.me.toLowerCase(),
   );
+  // I6: if the first commits waited for fewer standbys, a quorum of the new /sync could lack them.
   return namesOfNewTerm(others.toSorted(), ctx.view.sync.value.quorum, syncManner(ctx));
 }
 

@@ -18,7 +18,8 @@ import { evidenceCarriedOver, evidenceOfWinner } from '../questions/wal/record-e
 function syncOfNewTerm(view: ClusterView, me: string): SyncState | undefined {
   const syncSet = syncSetOf(view);
   if (syncSet.length === 0) return undefined;
-  // A leader from outside /sync, chosen by a manual failover, may have diverged from those members. They do not count for its term.
+  // I6: a leader from outside /sync, chosen by a manual failover, may have diverged from those members. If they stayed
+  // listed, one could win the next election without the commits of this term.
   if (!containsName(syncSet, me)) return { leader: me, voters: [], quorum: 0 };
   const voters = syncSet.filter((name) => name.toLowerCase() !== me.toLowerCase()).toSorted();
   return { leader: me, voters, quorum: view.sync.value.quorum };
@@ -54,10 +55,12 @@ export function takeOverOf(ctx: Context, view: ClusterView, counted: readonly Vo
   return {
     termRevision: view.term.revision,
     syncRevision: view.sync.revision,
+    // I9: without this comparison, a takeover could succeed after maintenance mode has begun.
     configRevision: view.config.revision,
     failoverRevision: view.failover.revision,
     initializeRevision: view.initialize.revision,
     lastRevision: view.last.revision,
+    // I2: a member whose vote was withdrawn may have confirmed more commits since, so the takeover must fail.
     votes: counted,
     sync: syncOfNewTerm(view, ctx.me),
     timeline: willPromote(ctx) ? nextTimeline(ctx, view) : (view.term.value?.timeline ?? 0),

@@ -30,7 +30,10 @@ export interface Context {
   /** Undefined while etcd is unreachable. */
   readonly view: ClusterView | undefined;
   readonly leader: LeaderKey | undefined;
-  /** Maintenance mode. An agent that has not read the configuration yet uses the pause file in its state directory. */
+  /**
+   * Maintenance mode. `config.paused` is only the setting. This is also true during a migration to another etcd, and an agent that
+   * has not read the configuration yet takes it from the pause file in its state directory.
+   */
   readonly paused: boolean;
   /** This member's maintenance marker in etcd: no guard fences its PostgreSQL. */
   readonly mark: UnguardedMark | undefined;

@@ -15,6 +15,7 @@ export function grantVerdict(ctx: Context, steps: Plan['steps']): GrantVerdict {
   if (shared?.failsafeMode === false) return { kind: 'refuse', status: 502, why: 'failsafe_mode is off' };
   if (stoppingFor(ctx) !== undefined) return { kind: 'refuse', status: 503, why: 'the cluster is being stopped' };
   const contends = steps.some((step) => step.kind === 'putVote' || step.kind === 'takeKey');
+  // I1: a vote that exists, or may exist, could elect another leader while the old one relies on this grant.
   if (contends || mayHaveVoted(ctx))
     return { kind: 'refuse', status: 503, why: 'this member has voted, or may have voted, in a leader election' };
   return couldReplaceLeader(ctx) ? verdictOfSuccessor(ctx) : { kind: 'give', grantMs: ctx.config.ttlMs };

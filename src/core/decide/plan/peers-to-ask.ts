@@ -1,3 +1,4 @@
+// Which members are asked for their status in this cycle.
 import type { PeerAddress } from '../../model/plan.ts';
 import { type Context, memberOf } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';

@@ -1,3 +1,4 @@
+// Whether this member could win an election, and on which timeline it would then be promoted.
 import { containsName, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
 import { needsReindex } from '../../../model/fitness.ts';
@@ -37,5 +38,6 @@ export function nextTimeline(ctx: Context, view: ClusterView): number {
   const voted = view.votes.map((vote) => vote.position.timeline);
   const history = (view.history.value ?? []).map((entry) => entry.timeline + 1);
   const own = ctx.standby?.timeline ?? 0;
+  // I5: with one number for two histories, neither an election nor pg_rewind could tell their WAL apart.
   return Math.max(view.term.value?.timeline ?? 0, own, ...published, ...voted, ...history) + 1;
 }

@@ -52,6 +52,8 @@ export function revocableLeader(ctx: Context): Revocable | undefined {
   if (view === undefined || leader === undefined || leader.name === me || ctx.held !== undefined) return undefined;
   const data = memberOf(ctx, leader.name)?.data;
   if (data === undefined || !hasAutomaticElections(ctx) || !isSyncStandbyOf(view, leader.name, me)) return undefined;
+  // I1: votes stop only commits that wait for these standbys. If commits did not, the leader would go on acknowledging
+  // them beside its successor.
   const isEligible = isGuarded(view, leader, data) && canAllStandbysVote(view) && doCommitsWait(data);
   return isEligible ? { view, leader, data } : undefined;
 }

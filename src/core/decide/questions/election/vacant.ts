@@ -1,3 +1,5 @@
+// Whether an election is open for this member. The view that it gives the rules leaves out the votes and requests that
+// must not count.
 import { rememberedOf } from '../../../election/remembered.ts';
 import { containsName, currentVotes, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView } from '../../../model/cluster.ts';

@@ -42,6 +42,7 @@ export function unfitWithhold(ctx: Context, term: number): LeaseVerdict | undefi
   const unfit = ctx.config.paused ? undefined : unfitOf(ctx);
   if (unfit === undefined || (unfit.kind !== 'hung' && unfit.kind !== 'stalled')) return undefined;
   const [other] = betterOff(ctx, unfit);
+  // I8: if this leader kept renewing, a server that cannot serve would keep the lock from a member that can.
   return other === undefined ? undefined : withhold(`${unfit.why}; ${other.name} is healthier`);
 }
 

@@ -1,4 +1,4 @@
-// What a member remembers and publishes about its logical slots.
+// What a member publishes about its logical slots.
 import type { KornakCapabilities } from '../../../model/cluster.ts';
 import type { PrimaryStatus, Slot, StandbyStatus } from '../../../model/local-postgres.ts';
 import type { SlotReport } from '../../../model/logical-slot.ts';

@@ -1,3 +1,4 @@
+// Whether another member could take over from this one, and which.
 import { reindexBar } from '../../../election/reindex-bar.ts';
 import { bytesBehind, clusterTimeline } from '../../../election/remembered.ts';
 import { containsName, syncSetOf } from '../../../election/sync-set.ts';

@@ -1,3 +1,4 @@
+// Whether recovery and replay on this member make progress.
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import { isWorkAdvancing } from '../../../model/long-work.ts';
 import type { Memory } from '../../../model/memory.ts';

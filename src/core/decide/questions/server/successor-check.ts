@@ -1,5 +1,5 @@
-// Both sides of a successor check. The leader asks in its member key, and each standby answers in its own once it has replayed
-// the WAL that may carry the fault.
+// A standby's answer to a successor check. The leader asks in its member key, and each standby answers in its own once
+// it has replayed the WAL that may carry the fault. memory/note-leader-faults.ts keeps track of both sides.
 import type { KornakCapabilities } from '../../../model/cluster.ts';
 import type { Lsn } from '../../../model/lsn.ts';
 import type { Memory } from '../../../model/memory.ts';

@@ -1,4 +1,4 @@
-// Detects what prevents the local PostgreSQL from serving as primary, and finds healthier members.
+// Detects what prevents the local PostgreSQL from serving as primary.
 import type { VolumeHealth } from '../../../model/health.ts';
 import { jobHas } from '../../../model/job-kinds.ts';
 import type { Unfit } from '../../../model/memory/server.ts';

@@ -1,3 +1,4 @@
+// Decides what a member without usable data does: initialize the cluster, clone the leader, restore a backup, or wait.
 import type { Problem } from '../../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { slotNameOf } from '../../../basics/slot-name.ts';
@@ -153,6 +154,7 @@ function endLeftServer(ctx: Context, work: string): Ruling {
 /** Rule B30. Data from an interrupted bootstrap, clone or rewind is never started. By default it is moved aside, not deleted. */
 export function setAsideUnfinished(ctx: Context): Ruling | undefined {
   const { data, postmaster } = ctx.obs.postgres;
+  // I7: if it were started, such a directory could report a WAL position whose data it does not have.
   if (data.kind !== 'unfinished' || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
   if (postmaster !== undefined) return endLeftServer(ctx, data.work);
   const disposal = data.work === 'rewind' ? disposalOf(ctx, 'failed') : 'moveAside';
@@ -246,6 +248,7 @@ function isToClone({ obs, view, leader, me }: Context): boolean {
  * backup, may lack them.
  */
 export function leaveSync(ctx: Context): Ruling | undefined {
+  // I6: if it were cloned while /sync lists it, its vote could count although it lacks commits that it had confirmed.
   if (!isToClone(ctx) || !isVoter(ctx)) return undefined;
   return leaveSyncForRepair(ctx, 'the data directory is empty');
 }

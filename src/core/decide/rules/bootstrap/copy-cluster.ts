@@ -1,4 +1,4 @@
-// The first member of a standby cluster clones the remote cluster. So does a standby leader that has no data.
+// Decides who copies the remote cluster: the first member of a standby cluster, or a standby leader that has no data.
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { unfinishedSwitch } from '../../../model/cluster-switch.ts';
 import type { FollowTarget } from '../../../model/job.ts';

@@ -1,4 +1,5 @@
-// Slots that a server had before Kornak took it over have consumers that the configuration does not know yet.
+// Decides which replication slots of a server that was taken over are added to `ignore_slots`. They have consumers that
+// the configuration does not know yet.
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { slotNameOf } from '../../../basics/slot-name.ts';
 import { isList } from '../../../layout/fields.ts';

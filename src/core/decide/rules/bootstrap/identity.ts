@@ -1,3 +1,5 @@
+// Decides whether this agent can manage the local data as part of this cluster, and writes a missing /initialize or
+// /config.
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { missingConfigWrite } from '../../actions/write-config.ts';
 import type { Context } from '../../context/context.ts';

@@ -1,5 +1,5 @@
-// Taking over a PostgreSQL server that was running before any agent. It may be serving clients, so it is not killed for
-// lacking a lease that it never had, and none of its standbys is promoted while it runs.
+// Decides whether to take over a PostgreSQL server that was running before any agent. It may be serving clients, so it
+// is not killed for lacking a lease that it never had, and none of its standbys is promoted while it runs.
 import type { Problem } from '../../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import type { ClusterView } from '../../../model/cluster.ts';

@@ -1,3 +1,5 @@
+// Phase 4 of an election: decides whether this member is barred from leading. It has already voted, and its vote
+// counts.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { unlistedText } from '../../../election/unlisted.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
@@ -49,6 +51,8 @@ export function requireListing(ctx: Context): Ruling | undefined {
   // Only this member itself could be leading in failsafe mode.
   if (ctx.view.term.value?.name === ctx.me && wasKornakTerm(ctx)) return undefined;
   if (ctx.view.nonsense.some(({ key }) => key.endsWith('/failsafe'))) return unreadableMap(ctx, ctx.view);
+  // I1: only the listed members gave grants, so nothing else keeps this one from taking over while the leader
+  // acknowledges writes.
   const listed = failsafeListed(ctx);
   if (listed === undefined || listed.has(ctx.me)) return undefined;
   return { why: unlistedText([...listed]), wakeInMs: LIMITS.primaryQuietMs };
@@ -57,6 +61,7 @@ export function requireListing(ctx: Context): Ruling | undefined {
 /** Rule V46. In maintenance mode only a requested candidate may lead. The other members only vote. */
 export function awaitNamed(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
+  // I9: a manual failover opens the election. Without this rule, a member that no operator has named could win it.
   if (it === undefined || !ctx.paused || it.view.failover.value?.candidate === ctx.me) return undefined;
   return {
     why: 'PAUSE: waiting for the requested candidate to acquire the leader lock',

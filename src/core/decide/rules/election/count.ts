@@ -1,3 +1,4 @@
+// Phase 7 of an election: counts the votes with elect(), and decides whether this member waits, wins or loses.
 import { type Contender, contenders } from '../../../election/contenders.ts';
 import { elect, type ElectionResult } from '../../../election/election.ts';
 import { syncSetOf } from '../../../election/sync-set.ts';

@@ -1,3 +1,5 @@
+// Phase 5 of an election: decides whether to wait because the old leader may still accept writes, or may return with
+// more WAL.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { slotNameOf } from '../../../basics/slot-name.ts';
 import { bytesBehind, holdsEverything, ledLast } from '../../../election/remembered.ts';
@@ -37,6 +39,8 @@ function refuse({ name }: UnguardedMark, danger: string): Ruling {
 
 /** Rule V48. */
 export function awaitUnguarded(ctx: Context): Ruling | undefined {
+  // I9: the marker says that no guard will stop that server. Without this check it could acknowledge commits beside the
+  // new primary.
   const it = markedLastLeader(ctx);
   if (it === undefined) return undefined;
   const address = addressToInspect(ctx, it);
@@ -93,6 +97,8 @@ function votesDecide(ctx: Context, view: ClusterView): boolean {
 export function awaitLeaseExpiry(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || votesDecide(ctx, it.view)) return undefined;
+  // I1: where no votes stop the old primary, only its deadline does. After an earlier takeover, both primaries would
+  // acknowledge writes.
   const leftMs = deadlineAheadMs(ctx, it);
   if (leftMs <= 0) return undefined;
   return {
@@ -135,6 +141,8 @@ export function awaitLastLeader(ctx: Context): Ruling | undefined {
   const last = it.view.term.value?.name;
   const leftMs = lastLeaderWaitMs(ctx, it.view) - it.waitedMs;
   if (last === undefined || last === ctx.me || leftMs <= 0) return undefined;
+  // I3: without this wait, the first member to return would lead, and the WAL that only the last leader has would be
+  // discarded.
   if (!isWorthAwaiting(ctx, it, last)) return undefined;
   const votes = currentVotes(it.view).filter((vote) => vote.name !== last);
   const behind = [positionOf(it.standby), ...votes.map((vote) => vote.position)]

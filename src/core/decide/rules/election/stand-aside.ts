@@ -1,3 +1,5 @@
+// Phase 6 of an election: decides whether to leave the leader lock to others, because this member is unfit, may lack
+// commits, or was not the one requested.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { reindexBar } from '../../../election/reindex-bar.ts';
@@ -29,6 +31,7 @@ function unfitNow(ctx: Context, waitedMs: number): string | undefined {
   const bars = storageBarsStart(ctx);
   if (bars !== undefined) return `cannot become the leader: ${bars.why}`;
   const unfit = unfitOf(ctx);
+  // I8: without this time limit, the cluster would have no leader if the healthier member never takes over.
   if (unfit === undefined || waitedMs >= LIMITS.unfitAsideMs) return undefined;
   const [other] = betterOff(ctx, unfit);
   return other === undefined ? undefined : `${unfit.why}; leaving the leader lock to ${other.name}, which is healthier`;
@@ -106,6 +109,7 @@ export function yieldAfterSwitchover(ctx: Context): Ruling | undefined {
 export function yieldToSyncSet(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   const syncSet = it === undefined ? [] : syncSetOf(it.view);
+  // I2: commits wait only for members of the sync set, so any other member could lose some by taking over.
   if (it === undefined || syncSet.length === 0 || containsName(syncSet, ctx.me)) return undefined;
   const why = `not acquiring the leader lock: this member is not one of the synchronous members (${syncSet.join(', ')})`;
   const isOrdered = isNamed(ctx, it.view) && it.view.failover.value?.leader === undefined;
@@ -128,6 +132,7 @@ export function yieldIfLagging(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || syncSetOf(it.view).length > 0 || isNamed(ctx, it.view)) return undefined;
   const behind = bytesBehind(it.view, positionOf(it.standby));
+  // I3: without this limit, an asynchronous failover could lose any amount of WAL.
   if (behind <= BigInt(ctx.config.maximumLagOnFailoverBytes) || leadsDespiteLoss(ctx)) return undefined;
   return {
     why: `not acquiring the leader lock: ${behind} bytes behind the leader's last known position, which exceeds maximum_lag_on_failover`,

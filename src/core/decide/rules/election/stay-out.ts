@@ -1,3 +1,5 @@
+// Phase 1 of an election: decides whether this standby stays out of it for now. It then keeps its upstream, and does
+// not vote.
 import { containsName, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
 import type { Context } from '../../context/context.ts';
@@ -11,6 +13,8 @@ import { vacant, type Vacant } from '../../questions/election/vacant.ts';
 export function keepGrant(ctx: Context): Ruling | undefined {
   if (ctx.view === undefined || ctx.leader !== undefined || ctx.held !== undefined || ctx.standby === undefined)
     return undefined;
+  // I1: the leader may have extended its deadline on this grant. It would acknowledge writes beside a successor that
+  // was elected now.
   const leftMs = boundMs(ctx);
   const { grant } = ctx.obs;
   if (leftMs === 0 || (grant.kind === 'unread' && areOldGrantsVoid(ctx))) return undefined;

@@ -1,3 +1,5 @@
+// Phases 2 and 3 of an election: stop receiving WAL, find its end, and publish that position as a vote. A vote names no
+// candidate. The rules for WAL that is in doubt are in ../wal/doubt.ts.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { bytesBehind, wasPutBack } from '../../../election/remembered.ts';
 import { currentVotes, syncSetOf } from '../../../election/sync-set.ts';
@@ -45,6 +47,8 @@ function suspectedEvent({ leader, term, why, sinceMs, heardMs }: Suspicion): Eve
 /** Rule V10. */
 export function stopReceiver(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
+  // I1: while the WAL receiver runs, an old primary that is alive, or that thaws, can get commits acknowledged beyond
+  // this member's vote.
   if (it === undefined || isCutOff(ctx, it.standby)) return undefined;
   const cause =
     it.suspicion === undefined ? 'the cluster has no leader' : `leader ${it.suspicion.leader} is unresponsive`;
@@ -62,6 +66,8 @@ export function stopReceiver(ctx: Context): Ruling | undefined {
 /** Rule V20. */
 export function replayLocalWal(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
+  // I5: until its replay ends, a restarted standby reports less WAL than it has. Such a vote would let a member with
+  // less WAL win.
   if (it === undefined || it.standby.replayedAll) return undefined;
   return {
     why: 'replaying local WAL to find its end position before voting',

@@ -1,3 +1,4 @@
+// Decides what an agent must settle before it starts or restarts anything under the lease of its predecessor.
 import { jobHas } from '../../../model/job-kinds.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';

@@ -1,4 +1,5 @@
-// An elected standby with another collation library is promoted only when nothing can write to its outdated indexes.
+// Decides when an elected standby with another collation library may be promoted: only when nothing can write to its
+// outdated indexes.
 import { lacksRecord } from '../../../election/wal-evidence.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import { stopPatience } from '../../actions/planned-stop.ts';
@@ -57,6 +58,7 @@ export function prepareGate(ctx: Context): Ruling | undefined {
     return { why, level: 'WARNING', steps: [releaseStep(ctx, held.term, undefined)], wakeInMs };
   }
   const step = obs.postgres.fitness?.gate;
+  // I12: subscriptions start with the promotion, and would write to indexes that are sorted by the other library.
   if (step === 'stopWorkers') return restartWithoutWorkers(ctx, held.term, standby);
   return step && { why: 'checking the collations before the promotion', wakeInMs };
 }

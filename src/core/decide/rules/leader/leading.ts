@@ -1,3 +1,4 @@
+// Decides what a serving primary does when nothing is wrong. P10 runs all the routine tasks that are due in one plan.
 import { lsnToText } from '../../../model/lsn.ts';
 import type { Memory } from '../../../model/memory.ts';
 import { isMigrating } from '../../../model/migration.ts';

@@ -1,3 +1,5 @@
+// Decides what a member does that has the leader lock but no serving primary: promote its standby, wait, or release the
+// lock.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import { releaseStep } from '../../actions/release.ts';
@@ -12,6 +14,7 @@ import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
 export function releaseStaleLock(ctx: Context): Ruling | undefined {
   const { leader, obs } = ctx;
   if (leader === undefined || leader.name !== ctx.me || obs.lease.kind !== 'none' || ctx.mayWrite) return undefined;
+  // I1: a released lock is acquired at once, so a remaining backend could acknowledge writes beside the new primary.
   if (!surelyWritesNothing(ctx))
     return {
       why: 'waiting for the remaining PostgreSQL processes to exit before releasing a stale leader lock',
@@ -40,6 +43,7 @@ export function releaseStaleLock(ctx: Context): Ruling | undefined {
 
 /** Rule L15. A release with an unknown outcome may have succeeded. Another member may lead by now, so this one must not become a primary. */
 export function releaseAgain(ctx: Context): Ruling | undefined {
+  // I5: without this rule, L40 would promote this member although it may no longer hold the lock.
   if (ctx.held === undefined || ctx.mayWrite || !ctx.obs.unsettled.has('release')) return undefined;
   return {
     why: 'the outcome of releasing the leader lock is unknown; retrying',
@@ -77,6 +81,7 @@ function isClaimUsed(ctx: Context): boolean {
 export function giveUpPromotion(ctx: Context): Ruling | undefined {
   const it = toPromote(ctx);
   if (it === undefined) return undefined;
+  // I5: the next timeline number is not reserved, so another member could use it for a different history.
   if (isClaimUsed(ctx)) {
     const why = 'the timeline reserved with the leader lock is already in use; releasing the lock to start a new term';
     return { why, steps: [releaseStep(ctx, it.held.term, undefined)], wakeInMs: LIMITS.paceMs };

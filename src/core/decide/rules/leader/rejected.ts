@@ -1,5 +1,6 @@
-// A primary that rejects its agent keeps its lease (see `rejectedAgent`), so its commits must not wait for a standby that is gone.
-// Without SQL, the member keys show who streams, and nothing can prove that a standby has every commit. So /sync only shrinks.
+// Decides which standbys commits wait for while the primary cannot be queried. A primary that rejects its agent keeps
+// its lease (see `rejectedAgent`), so its commits must not wait for a standby that is gone. Without SQL, the member
+// keys show who streams, and nothing can prove that a standby has every commit. So /sync only shrinks.
 import { containsName } from '../../../election/sync-set.ts';
 import type { MemberData } from '../../../model/cluster.ts';
 import { namesOfNewTerm } from '../../../sync/first-names.ts';

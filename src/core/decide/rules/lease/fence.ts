@@ -1,3 +1,5 @@
+// Decides what happens when PostgreSQL may accept writes and the lease is missing or lost: resume the lease, re-create
+// the lock, or kill the server. The guard enforces the deadline even if the agent does not run.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { RUNTIME_ERRORS } from '../../../../errors/runtime.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
@@ -20,6 +22,8 @@ function adoptable(ctx: Context): ArmedGuard | undefined {
   const { guard } = ctx.obs;
   if (guard.kind !== 'armed' || ctx.obs.lease.kind !== 'none') return undefined;
   if (ctx.leader === undefined || ctx.leader.name !== ctx.me) return undefined;
+  // I4: only a guard that is armed for this very lease knows its deadline. The name in etcd could be that of another
+  // machine.
   const same = guard.term === ctx.leader.term && guard.leaseId === ctx.leader.leaseId;
   return same && ctx.nowMs < guard.deadlineMs ? guard : undefined;
 }
@@ -116,12 +120,14 @@ const END_LEASE: Step = { kind: 'abandonLease', problem: RUNTIME_ERRORS.leaderKe
 
 function reasonToFence(ctx: Context): string | undefined {
   if (!ctx.mayWrite) return undefined;
+  // I4: `held` ends at the deadline. A server that ran on could accept writes after another member has been promoted.
   if (ctx.held === undefined) {
     const { lease } = ctx.obs;
     return lease.kind === 'lost'
       ? `the leader lease was lost: ${lease.why}`
       : 'the server may accept writes, but this member does not hold the leader lock';
   }
+  // I4: once the lock is known to be lost, a successor may already serve, so the deadline is not awaited.
   return lockLoss(ctx);
 }
 
@@ -170,7 +176,7 @@ function isStillCutOff({ nowMs, mem }: Context): boolean {
 
 /** Rule F40. Once nothing can write, the lost lease is discarded. */
 export function forgetLostLease(ctx: Context): Ruling | undefined {
-  // Backends that outlive their postmaster can still write, so they must be killed first.
+  // I4: backends that outlive their postmaster can still write, so they must be killed before the guard is disarmed.
   const { lease } = ctx.obs;
   if (lease.kind !== 'lost' || ctx.mayWrite || !surelyWritesNothing(ctx)) return undefined;
   const { term } = lease;

@@ -1,5 +1,5 @@
-// Moving the leader key to a lease of another length while PostgreSQL keeps running: after a change of the configuration, and
-// before the agent is replaced (ADR 22).
+// Decides when the leader key moves to a lease of another length while PostgreSQL keeps running: after a change of the
+// configuration, and before the agent is replaced (ADR 22).
 import type { ClusterView } from '../../../model/cluster.ts';
 import { EXIT_UPGRADE } from '../../../model/exit-upgrade.ts';
 import { JOB_KINDS, jobHas } from '../../../model/job-kinds.ts';

@@ -1,4 +1,5 @@
-// The watchdog device: armed before this member can accept writes, kept alive by the lease keeper, disarmed once nothing writes.
+// Decides when the watchdog is armed and disarmed: armed before this member can accept writes, and disarmed once
+// nothing writes. The lease keeper keeps it alive in between.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { releaseStep } from '../../actions/release.ts';
 import type { Context } from '../../context/context.ts';

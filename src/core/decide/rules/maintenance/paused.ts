@@ -1,5 +1,7 @@
-// Maintenance mode: nothing happens automatically. The leader writes a maintenance marker to etcd, disarms its guard,
-// and holds the leader lock on a lease that nothing enforces (ADR 12).
+// Decides what a member does in maintenance mode, in which no role changes automatically. The leader writes a
+// maintenance marker to etcd, disarms its guard, and holds the leader lock on a lease that nothing enforces (ADR 12).
+// Y10 to Y50 precede the fencing rules, and handle every server that may accept writes. Y55 to Y80 leave the others
+// unchanged.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import type { Problem } from '../../../../errors/problem.ts';
 import { whoLedSince } from '../../../election/remembered.ts';
@@ -50,6 +52,7 @@ export function disarmGuard(ctx: Context): Ruling | undefined {
   if (held.unguarded && obs.guard.kind !== 'armed' && isKnown) return undefined;
   if (ctx.leader?.term !== held.term || obs.postgres.postmaster === undefined) return undefined;
   return {
+    // I9: without the marker first, a replica could take over when the lease ends, beside a primary that nothing stops.
     ...withSteps('writing the maintenance marker and disarming the guard', [
       ...markSteps(ctx, view),
       { kind: 'standDown' },
@@ -310,6 +313,7 @@ export function leaveDown(ctx: Context): Ruling | undefined {
 
 /** Rule Y80. */
 export function holdNoElection(ctx: Context): Ruling | undefined {
+  // I9: an operator may have stopped the primary on purpose. Without this rule, the standbys would start an election.
   if (!ctx.paused || ctx.standby === undefined || ctx.leader !== undefined || ctx.held !== undefined) return undefined;
   if (ctx.view !== undefined && namedInPause(ctx.view) !== undefined) return undefined;
   return idle('the cluster has no leader; a replica is promoted only by a manual failover');

@@ -1,4 +1,5 @@
-// Leaving maintenance mode: the lease is renewed and the guard is armed before the maintenance marker is deleted.
+// Decides how a member leaves maintenance mode: the lease is renewed and the guard is armed before the maintenance
+// marker is deleted.
 import { hasPatroniLedBeyond } from '../../../election/remembered.ts';
 import type { UnguardedMark } from '../../../model/cluster.ts';
 import type { Step } from '../../../model/plan.ts';
@@ -54,6 +55,7 @@ export function armGuardAgain(ctx: Context): Ruling | undefined {
 export function clearGuardedMarker(ctx: Context): Ruling | undefined {
   const [{ guard }, mark] = [ctx.obs, markOfData(ctx)];
   if (ctx.paused || mark === undefined || ctx.held === undefined || ctx.held.unguarded) return undefined;
+  // I9: if the marker were deleted first, the others would count on a guard that is not armed.
   if (guard.kind !== 'armed' || guard.term !== ctx.held.term) return undefined;
   return {
     why: 'the guard is armed; clearing the maintenance marker',

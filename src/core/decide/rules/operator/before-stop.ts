@@ -1,4 +1,4 @@
-// The steps of a switchover that can run while clients are still served, so that they add no downtime.
+// Decides the steps of a switchover that can run while clients are still served, so that they add no downtime.
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import { type Ruling, startJob } from '../../context/ruling.ts';

@@ -1,5 +1,5 @@
-// Restarts that an operator requests or schedules. The leader keeps its lease while it restarts, so there is no
-// failover.
+// Decides on restarts: those that an operator requests or schedules, and those that a fault or an index rebuild needs.
+// The leader keeps its lease while it restarts, so there is no failover unless the restart fails.
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { JOB_KINDS, jobHas } from '../../../model/job-kinds.ts';
 import type { RestartWish, ScheduledRestart } from '../../../model/restart.ts';
@@ -224,6 +224,7 @@ export function restartForGate(ctx: Context): Ruling | undefined {
   const step = obs.postgres.fitness?.gate;
   if (step === undefined || step === 'check' || (ctx.primary ?? ctx.standby) === undefined) return undefined;
   if (mem.gateRestart?.step === step && nowMs - mem.gateRestart.atMs < LIMITS.holdOffMaxMs) return undefined;
+  // I12: without the restart after the rebuild, the subscriptions would stay stopped.
   const ruling = beginUnasked(ctx);
   if (ruling?.memory?.restart === undefined) return ruling;
   const text = GATE_RESTARTS[step];

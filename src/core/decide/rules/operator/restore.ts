@@ -77,6 +77,7 @@ export function outlastGrant(ctx: Context): Ruling | undefined {
 /** Rule Q30. */
 export function stayDown(ctx: Context): Ruling | undefined {
   const run = stoppingFor(ctx);
+  // I10: without this rule, later ones would elect a leader that accepts writes while the operation replaces the data.
   if (run === undefined) return undefined;
   const problem = stoppedProblem(run);
   return { why: problem.message, problem, wakeInMs: LIMITS.primaryQuietMs };
@@ -157,6 +158,7 @@ export function replaceData(ctx: Context): Ruling | undefined {
 /** Rule V37. Even a manual failover is refused, because it would bring back the discarded transactions and lose all later ones. */
 export function stayReplica(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
+  // I10: without this rule, this member could win an election, and accept writes on the data that the restore replaced.
   if (it === undefined || !predatesRestore(it.view, it.standby.timeline)) return undefined;
   const values = { timeline: it.standby.timeline, restored: lastRestore(it.view)?.timeline ?? 0 };
   return { ...asWarning(HA_ERRORS.dataPredatesRestore(values)), wakeInMs: LIMITS.primaryQuietMs };

@@ -1,3 +1,5 @@
+// Decides the steps of an agent that was asked to shut down: end its job, leave /sync, stop PostgreSQL, release the
+// lock and exit.
 import { JOB_KINDS } from '../../../model/job-kinds.ts';
 import { leaveSyncFirst } from '../../actions/leave-sync.ts';
 import { awaitedVoters, plannedStop } from '../../actions/planned-stop.ts';

@@ -1,3 +1,6 @@
+// Decides the leader's side of a switchover. In time, S30 and S35 check the request, before-stop.ts prepares, and S40
+// stops PostgreSQL. S07 to S20 then hand over or abort. They rank higher, so that a switchover that has begun ends
+// first.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import type { Problem } from '../../../../errors/problem.ts';
 import { containsName, syncSetOf } from '../../../election/sync-set.ts';
@@ -215,6 +218,8 @@ export function handOver(ctx: Context): Ruling | undefined {
   const { candidate, shutdownLsn } = it.switchover;
   const received = receivedBy(ctx, it.switchover);
   if (it.switchover.releasedMs !== undefined) return releaseAgain(ctx, it);
+  // I3: a requested candidate is exempt from maximum_lag_on_failover, so without this check nothing would limit what it
+  // lacks.
   if (received === undefined || shutdownLsn === undefined || awaitsStandbys(ctx, it.switchover)) return undefined;
   return {
     why: `${candidate} has received the shutdown checkpoint at ${lsnToText(shutdownLsn)}; releasing the leader lock`,
@@ -256,6 +261,7 @@ export function askCandidate(ctx: Context): Ruling | undefined {
 export function settleSync(ctx: Context): Ruling | undefined {
   const it = stoppedForSwitchover(ctx);
   const sync = ctx.view?.sync;
+  // I6: if that write arrived after the restart, /sync would list members that lack the new commits.
   if (it === undefined || sync?.value.leader === undefined || !ctx.obs.unsettled.has('sync')) return undefined;
   // Once this term's leader key is gone, none of its writes can succeed.
   if (ctx.leader?.term !== it.held.term) return undefined;

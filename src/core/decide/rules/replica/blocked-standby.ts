@@ -1,5 +1,6 @@
-// A replica connects to a new upstream only after it has replayed the WAL that it has, and a query can block that for as long as
-// max_standby_streaming_delay. If the leader needs this replica as a synchronous standby, the query has to end.
+// Decides when to end the queries that keep a needed standby from streaming. A replica connects to a new upstream only
+// after it has replayed the WAL that it has, and a query can block that for as long as max_standby_streaming_delay. If
+// the leader needs this replica as a synchronous standby, the query has to end.
 import { containsName } from '../../../election/sync-set.ts';
 import { isNeverSync } from '../../../model/sync-tags.ts';
 import { settingsWith } from '../../actions/settings.ts';

@@ -1,3 +1,4 @@
+// Decides when a replica restarts to copy logical slots from the leader.
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import { scheduledMs } from '../../../model/timestamp.ts';
 import { carriesSlots } from '../../../slots/carried-slots.ts';

@@ -1,3 +1,5 @@
+// Decides what a running standby does while another member has the leader lock: withdraw its vote, choose its upstream,
+// reconnect, and keep its settings and slots current.
 import { containsName } from '../../../election/sync-set.ts';
 import type { FollowTarget } from '../../../model/job.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';

@@ -1,3 +1,5 @@
+// Decides what to do about a standby that does not replicate, and about a request to reinitialize it. These rules may
+// stop it and note that it needs a clone. repair.ts then replaces the data.
 import { MIGRATE_ERRORS } from '../../../../errors/features/migrate.ts';
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import type { Problem } from '../../../../errors/problem.ts';
@@ -264,6 +266,7 @@ export function leaveForClone(ctx: Context): Ruling | undefined {
   if (it === undefined || trouble === undefined || !isStreamingOverdue(ctx)) return undefined;
   const cause = trouble.kind === 'walRemoved' ? 'walRemoved' : trouble.kind === 'walDamaged' ? 'broken' : 'refused';
   const why = trouble.text;
+  // I7: until the leader has removed this member from /sync, an election may need its data.
   if (isVoter(ctx) && ctx.held === undefined) return leaveSyncForRepair(ctx, why);
   const verdict = ctx.held === undefined ? cloneTurn(ctx, cause) : undefined;
   if (verdict?.kind === 'wait') {

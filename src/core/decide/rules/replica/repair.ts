@@ -1,3 +1,5 @@
+// Decides how the data of a stopped member is repaired if it cannot follow the leader: leave /sync, record what will be
+// discarded, and then rewind or clone.
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { missedPosition } from '../../../election/wal-evidence.ts';
 import type { DivergenceCause } from '../../../model/divergence-record.ts';
@@ -90,6 +92,7 @@ function giveUpSync(ctx: Context, term: number, because: string): Ruling | undef
 /** Rule D54. */
 export function leaveSync(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
+  // I7: while /sync lists this member, its data may be the only other copy of an acknowledged commit.
   if (it?.kind !== 'giveUp' || !isVoter(ctx)) return undefined;
   if (ctx.held !== undefined) return giveUpSync(ctx, ctx.held.term, it.why);
   return leaveSyncForRepair(ctx, it.why);
@@ -123,6 +126,8 @@ export function recordDivergence(ctx: Context): Ruling | undefined {
           cause: it.cause,
           reason: it.why,
           hold: ctx.config.divergence === 'hold',
+          // I11: this WAL may be the only copy of commits that the winner should have had, so only an operator may
+          // discard it.
           ...(it.cause !== 'reinitialize' && hasMissedWal(ctx, it.control) && { protect: true }),
           mayBeAcknowledged: ctx.config.synchronousMode === 'off' || ctx.config.standbyCluster !== undefined,
         },
@@ -208,6 +213,7 @@ function replaceData(ctx: Context, why: string, id: string, disposal: Disposal):
 export function rewindOrClone(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
   const recorded = recordedHere(ctx);
+  // I7: without the record that D55 makes, the diverged WAL would be discarded without a trace.
   if (it?.kind !== 'giveUp' || recorded === undefined) return undefined;
   if (it.replacesAll) return replaceData(ctx, it.why, recorded.id, disposalForReclone(ctx));
   const obstacle = obstacleToRewind(ctx, it.control);

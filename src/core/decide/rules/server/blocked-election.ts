@@ -1,5 +1,6 @@
-// A standby that admits no session can neither vote nor be promoted, so it is restarted if the cluster needs a new leader. A lock
-// table that replay has filled needs more room too: the restart replays the same locks, and only a primary can release them.
+// Decides when a standby is restarted for an election. A standby that admits no session can neither vote nor be
+// promoted, so it is restarted if the cluster needs a new leader. A lock table that replay has filled needs more room
+// too: the restart replays the same locks, and only a primary can release them.
 import type { Problem } from '../../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { leaderMember } from '../../../layout/decode-cluster.ts';

@@ -1,5 +1,5 @@
-// The primary has crashed under synchronous replication. A standby that has every commit can serve sooner than a
-// restart with crash recovery.
+// Decides whether a primary that has crashed under synchronous replication hands over. A standby that has every commit
+// can serve sooner than a restart with crash recovery.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
 import { syncSetOf } from '../../../election/sync-set.ts';
 import { releaseStep } from '../../actions/release.ts';

@@ -1,3 +1,4 @@
+// Decides whether and how a stopped PostgreSQL is started: as the primary under its lease, or else as a standby.
 import { POSTGRES_ERRORS } from '../../../../errors/postgres.ts';
 import type { Problem } from '../../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';

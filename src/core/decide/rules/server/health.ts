@@ -1,3 +1,5 @@
+// Decides what happens to an unhealthy server: leftover processes are killed, an unfit primary steps down if another
+// member can take over, and nothing starts on broken storage.
 import type { Problem } from '../../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { jobHas } from '../../../model/job-kinds.ts';

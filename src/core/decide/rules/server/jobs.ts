@@ -1,3 +1,4 @@
+// Decides whether the running job is cancelled or awaited. While J20 waits for a job, no later rule is asked.
 import { JOB_KINDS, jobHas } from '../../../model/job-kinds.ts';
 import type { FollowTarget, Job } from '../../../model/job.ts';
 import { type Context, leaderServes, memberOf } from '../../context/context.ts';

@@ -1,4 +1,5 @@
-// A server whose files are deleted or replaced keeps running on the ones that it has open (docs/adr/0072-lost-files.md).
+// Decides when a server whose files were deleted or replaced is killed. It would keep running on the ones that it has
+// open (docs/adr/0072-lost-files.md).
 import type { Problem } from '../../../../errors/problem.ts';
 import type { Memory } from '../../../model/memory.ts';
 import type { Context } from '../../context/context.ts';

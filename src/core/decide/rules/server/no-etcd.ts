@@ -1,3 +1,5 @@
+// Decides what a member does while etcd is unreachable. A primary continues while its lease or its failsafe grants
+// last, and no election is held. U30 always matches then, so no later rule is asked.
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { settingsWith } from '../../actions/settings.ts';
 import { type Context, controlOf, type HeldLease, isTagged } from '../../context/context.ts';

@@ -1,3 +1,5 @@
+// Decides when a primary that does not come back within `primary_start_timeout` is killed, so that another member can
+// take over.
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { type Context, controlOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';

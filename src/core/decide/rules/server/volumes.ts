@@ -1,4 +1,5 @@
-// Recovery creates the files that it does not find, so it must not run while a tablespace or the WAL directory is missing.
+// Decides what happens while a tablespace or the WAL directory is missing. Recovery creates the files that it does not
+// find, so it must not run.
 import { jobHas } from '../../../model/job-kinds.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';

@@ -1,4 +1,4 @@
-// The rules for a switchover between two clusters. kornakctl advances its record; see core/cluster-switch.
+// Decides what members do in a switchover between two clusters. kornakctl advances its record; see core/cluster-switch.
 import { CLUSTER_SWITCH_ERRORS } from '../../../../errors/cluster-switch.ts';
 import type { Problem } from '../../../../errors/problem.ts';
 import { refusalDuringSwitch, switchOf } from '../../../model/cluster-switch.ts';

@@ -1,5 +1,5 @@
-// In a standby cluster, the leader replicates from a remote cluster and accepts no writes. The other members follow the
-// leader.
+// Decides what the leader of a standby cluster does, and converts a cluster to or from one. That leader replicates from
+// a remote cluster and accepts no writes. The other members follow it.
 import { isDemotedForSwitch } from '../../../model/cluster-switch.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import type { Memory } from '../../../model/memory.ts';

@@ -1,4 +1,5 @@
-// A member whose WAL is in doubt completes it from the others before it votes (docs/adr/0040-elections-count-readable-wal.md).
+// Decides what a member does in an election while its WAL is in doubt: it completes that WAL from the others before it
+// votes (docs/adr/0040-elections-count-readable-wal.md).
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { containsName, currentVotes, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
@@ -185,6 +186,8 @@ function waitForPositions(ctx: Context, it: Vacant): Ruling | undefined {
 export function withholdVote(ctx: Context): Ruling | undefined {
   const it = doubted(ctx);
   if (it === undefined || forcedCandidate(it.view) !== undefined) return undefined;
+  // I11: a member that lost WAL in a restart looks like any other. Only the positions of the others can show the loss
+  // before its vote counts.
   const waiting = waitAfterLoss(ctx) ?? (hasVoted(ctx, it) ? undefined : waitForPositions(ctx, it));
   if (waiting !== undefined) return waiting;
   // A member that has the missing WAL and could not send it may need this vote to win.

@@ -1,4 +1,5 @@
-// A primary that went backwards does not lead (docs/adr/0039-check-wal-before-recovery.md).
+// Decides when a crashed primary's WAL is checked, and what happens if some is lost. A primary that went backwards does
+// not lead (docs/adr/0039-check-wal-before-recovery.md).
 import type { Problem } from '../../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { probedPosition } from '../../../election/contenders.ts';
@@ -45,6 +46,7 @@ function keptAhead(ctx: Context): Ruling {
  * A running server stays up, so that its rows can be copied.
  */
 export function keepAhead(ctx: Context): Ruling | undefined {
+  // I11: this WAL may be the only copy of acknowledged commits, which later rules would overwrite or discard.
   if (!isKeptAhead(ctx) || ctx.paused || ctx.mayWrite || ctx.held !== undefined) return undefined;
   if (ctx.leader === undefined && forcedCandidate(ctx.view) !== undefined && ctx.standby !== undefined)
     return undefined;
@@ -80,6 +82,7 @@ export function replaceData(ctx: Context): Ruling | undefined {
   const problem = dataLoss(ctx);
   if (problem === undefined || mem.reclone !== undefined || paused) return undefined;
   if (leader === undefined || leader.name === me) return undefined;
+  // I11: a rewind would leave pages with changes that exist on no other member, so only a clone will do.
   const files = mem.walLoss === undefined && ({ isForLostFiles: true } as const);
   const reclone = { cause: 'broken', why: problem.message, fromLeader: false, ...files } as const;
   return { ...asError(problem), memory: { reclone, recorded: undefined }, wakeInMs: 0 };
@@ -111,6 +114,8 @@ function isDownAfterCrash(ctx: Context): boolean {
 
 /** Rule K50. Runs only in place of a recovery, so it delays no handover. */
 export function checkWal(ctx: Context, laterRules: LaterRules): Ruling | undefined {
+  // I11: without the check, recovery would take the first unreadable record for the end of the WAL, and drop the
+  // commits after it.
   if (ctx.mem.isWalChecked || !isDownAfterCrash(ctx) || !recovers(nextJob(ctx, laterRules))) return undefined;
   return {
     why: 'PostgreSQL was not shut down cleanly; checking its WAL before recovery',

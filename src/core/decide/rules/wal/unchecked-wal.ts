@@ -1,4 +1,5 @@
-// A check of the WAL that cannot run is no pass (docs/adr/0039-check-wal-before-recovery.md).
+// Decides whether a crashed primary hands over when its WAL cannot be checked. Such a check is no pass
+// (docs/adr/0039-check-wal-before-recovery.md).
 import { probedPosition } from '../../../election/contenders.ts';
 import { containsName } from '../../../election/sync-set.ts';
 import { hasWalCheckFailed } from '../../../model/memory/wal.ts';
