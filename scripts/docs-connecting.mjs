@@ -17,8 +17,9 @@ const EXAMPLE = {
 };
 
 function section(driver) {
-  const { language, usage, pooledNote, stillPrepares, misuse } = DRIVERS[driver];
-  const [session, pooled] = ['session', 'pooled'].map((mode) => recipeFor(EXAMPLE, { driver, mode }).text.split('\n'));
+  const { language, usage, pooledNote, stillPrepares, oldPoolNote, misuse } = DRIVERS[driver];
+  const example = { ...EXAMPLE, proxy: { ...EXAMPLE.proxy, poolLearnsSpelling: oldPoolNote !== undefined } };
+  const [session, pooled] = ['session', 'pooled'].map((mode) => recipeFor(example, { driver, mode }).text.split('\n'));
   const block = (lines) => ['```' + language, ...lines, '```'].join('\n');
   const added = pooled.filter((line) => !session.includes(line));
   const paragraphs = [
@@ -28,6 +29,7 @@ function section(driver) {
     ...(misuse ? [misuse] : []),
     `\`--pooled\` changes or adds the following. ${pooledNote}`,
     block(added.map((line) => (language === 'js' ? line.slice(2) : line.trim()))),
+    ...(oldPoolNote ? [`${oldPoolNote} The command prints it.`] : []),
     ...(stillPrepares ? [`Before 1.21, PgBouncer has no named prepared statements. ${stillPrepares}`] : []),
   ];
   return `${paragraphs.join('\n\n')}\n`;

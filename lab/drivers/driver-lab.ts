@@ -23,8 +23,9 @@ export const VIRTUAL_IP = '10.0.0.100';
 const PARAMETERS = { max_connections: 200 };
 
 /** With `request`, every driver sends the same statement with one parameter, and prepares it if it normally would. */
-const SCHEMA = `CREATE TABLE writes (id uuid PRIMARY KEY);
-CREATE FUNCTION request(query text, OUT result text) LANGUAGE plpgsql AS 'BEGIN EXECUTE query INTO result; END'`;
+export const REQUEST_FUNCTION =
+  "CREATE FUNCTION request(query text, OUT result text) LANGUAGE plpgsql AS 'BEGIN EXECUTE query INTO result; END'";
+const SCHEMA = `CREATE TABLE writes (id uuid PRIMARY KEY); ${REQUEST_FUNCTION}`;
 
 export interface ClientChoice {
   readonly driver: DriverName;

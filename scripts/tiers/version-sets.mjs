@@ -10,7 +10,7 @@ const INDEPENDENT = /^(sim|removal|property|postgres)\//;
 const FIXED = [
   // The versions behave differently here.
   [
-    /^(drivers\/power-loss|routing\/haproxy(-sessions|-logins|-local-proxy)?|hardware\/damaged-wal|guide\/guide)$/,
+    /^(drivers\/(power-loss|statements)|routing\/haproxy(-sessions|-logins|-local-proxy)?|hardware\/damaged-wal|guide\/guide)$/,
     [12, 13],
   ],
   // Debian 13 already has the upgrade's target.

@@ -29,6 +29,8 @@ const ENDPOINTS = z.object({
       healthPort: PORT.optional(),
       /** Named prepared statements work on the pooled port. False if PgBouncer's version is unknown. */
       poolPrepares: z.boolean(),
+      /** PgBouncer learns the server's spelling of a client's settings. Absent if that is not known. */
+      poolLearnsSpelling: z.boolean().optional(),
     })
     .optional(),
   /** The cluster file's `pause_tolerance`. Absent means 0. */

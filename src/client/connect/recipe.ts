@@ -92,7 +92,7 @@ function hostListWarnings(driver: DriverName, { addresses, stallSeconds }: Targe
   ];
 }
 
-function driverNotes({ usage, pooledNote, limit }: Driver, target: Target): readonly string[] {
+function driverNotes({ usage, pooledNote, oldPoolNote, limit }: Driver, target: Target): readonly string[] {
   const { user, caFile, silenceSeconds } = target;
   const copy = caFile === undefined ? '' : `, and a copy of the cluster's CA certificate at ${caFile}`;
   const cut = `The TCP user timeout also ends a large write, such as COPY, that the server does not read for ${silenceSeconds} s. Remove it for restores and bulk loads.`;
@@ -101,5 +101,6 @@ function driverNotes({ usage, pooledNote, limit }: Driver, target: Target): read
     `The application needs the password of ${user} in the variable PGPASSWORD${copy}.`,
     ...(limit === undefined ? [cut] : []),
     ...(target.isPooled ? [pooledNote] : []),
+    ...(target.repeatsSet && oldPoolNote !== undefined ? [oldPoolNote] : []),
   ];
 }

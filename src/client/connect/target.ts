@@ -29,6 +29,8 @@ export interface Target {
   readonly isPooled: boolean;
   /** Named prepared statements work. */
   readonly prepares: boolean;
+  /** The pool may set a parameter before each transaction if the driver spells its value differently from PostgreSQL. */
+  readonly repeatsSet: boolean;
   /** Without a proxy, the driver has to choose the server. */
   readonly sessionAttributes: 'read-write' | 'prefer-standby' | undefined;
   /** The limit for connecting to one host and logging in. */
@@ -67,6 +69,7 @@ export function targetOf(endpoints: Endpoints, request: TargetRequest): Target {
     caFile: request.caFile ?? endpoints.caFile,
     isPooled,
     prepares: !isPooled || endpoints.proxy?.poolPrepares === true,
+    repeatsSet: isPooled && endpoints.proxy?.poolLearnsSpelling !== true,
     sessionAttributes: proxies === undefined ? wanted : undefined,
     loginSeconds: loginSecondsOf(addresses, isPooled, pauseToleranceMs),
     silenceSeconds: Math.max(silenceSeconds, stallSeconds),

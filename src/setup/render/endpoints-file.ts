@@ -1,5 +1,5 @@
 import { type Endpoints, ENDPOINTS_FILE, ENDPOINTS_RECORD } from '../../client/connect/endpoints.ts';
-import { supportsPreparedStatements } from '../../features/routing/pgbouncer/config.ts';
+import { learnsSpelling, supportsPreparedStatements } from '../../features/routing/pgbouncer/config.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';
 import type { Blueprint } from './blueprint.ts';
 import { PATHS } from './layout.ts';
@@ -13,7 +13,12 @@ export function endpointsOf(source: Source): Endpoints {
   const { virtualIp, loadBalancer, writePort, readPort, poolPort, healthPort } = spec.proxy;
   const hosts = hostsWith('proxy', spec.hosts).map(({ name, address }) => ({ name, address }));
   const ports = { writePort, readPort, poolPort, healthPort };
-  const proxy = { hosts, virtualIp, loadBalancer, ...ports, poolPrepares: poolPrepares(source) };
+  const pool = {
+    poolPrepares:
+      spec.proxy.pgbouncer['max_prepared_statements'] !== '0' && everyPool(source, supportsPreparedStatements),
+    poolLearnsSpelling: everyPool(source, learnsSpelling) || undefined,
+  };
+  const proxy = { hosts, virtualIp, loadBalancer, ...ports, ...pool };
   return {
     version: 1,
     cluster: spec.name,
@@ -29,8 +34,8 @@ export function endpointsFile(source: Source): ManagedFile {
   return { ...publicFile(ENDPOINTS_FILE, ENDPOINTS_RECORD.text(endpointsOf(source))), shown: 'path' };
 }
 
-function poolPrepares({ spec, versions }: Source): boolean {
+/** False if no PgBouncer's version is known. */
+function everyPool({ spec, versions }: Source, hasFeature: (version: string) => boolean): boolean {
   const known = hostsWith('proxy', spec.hosts).flatMap(({ name }) => versions?.get(name)?.get('pgbouncer') ?? []);
-  const isOff = spec.proxy.pgbouncer['max_prepared_statements'] === '0';
-  return !isOff && known.length > 0 && known.every(supportsPreparedStatements);
+  return known.length > 0 && known.every(hasFeature);
 }

@@ -31,6 +31,8 @@ async def detect_dead_host(connection):
       `        ${literal(url)},`,
       hasSeveral ? '        connect=connect,' : `        timeout=${target.loginSeconds},`,
       '        init=detect_dead_host,',
+      // asyncpg sends 'utf-8'. PgBouncer before 1.22 takes that for another encoding, and sets it before each transaction.
+      target.repeatsSet && '        server_settings={"client_encoding": "UTF8"},',
       !target.prepares && '        statement_cache_size=0,',
       '    )',
     );

@@ -8,6 +8,8 @@ export interface Driver {
   readonly pooledNote: string;
   /** What the settings cannot turn off, and fails if PgBouncer has no named prepared statements. */
   readonly stillPrepares?: string;
+  /** Explains the code that the text gets only if the pool `repeatsSet`. The manual has this instead of that code. */
+  readonly oldPoolNote?: string;
   /** What goes wrong if another driver takes the text. A local proxy prevents it, because it closes the connection. */
   readonly misuse?: string;
   /** `no-send-timeout`: its runtime cannot set TCP_USER_TIMEOUT, and the kernel sends no keepalives while data is in flight. */

@@ -3,9 +3,36 @@ import { type Driver, literal } from './driver.ts';
 
 const SERVER_TYPES = { 'read-write': 'primary', 'prefer-standby': 'preferSecondary' } as const;
 
+/**
+ * pgJDBC sends DateStyle=ISO, which PgBouncer compares with the server's "ISO, MDY". It corrects its copy only when the server reports a
+ * change, and the server does that between round trips, so HikariCP's connectionInitSql cannot cause one. At least one of the two
+ * orders differs from the default. The transaction hides them from other clients.
+ */
+const POOLED_DRIVER = `
+    // PgBouncer before 1.22 sets DateStyle before every transaction, until it has seen the value change.
+    public static class PooledDriver extends org.postgresql.Driver {
+        public Connection connect(String url, Properties properties) throws SQLException {
+            var connection = super.connect(url, properties);
+            try (var statement = connection.createStatement()) {
+                statement.execute("BEGIN; SET DateStyle = 'ISO, DMY'");
+                statement.execute("SET DateStyle = 'ISO, MDY'");
+                statement.execute("SET DateStyle = 'ISO, DEFAULT'; COMMIT");
+            } catch (SQLException error) {
+                connection.close();
+                throw error;
+            }
+            return connection;
+        }
+    }
+`;
+const POOLED_IMPORTS = 'import java.sql.Connection;\nimport java.sql.SQLException;\nimport java.util.Properties;\n';
+const USE_POOLED_DRIVER = '        pool.setDriverClassName(PooledDriver.class.getName());\n';
+
 export const JDBC: Driver = {
   language: 'java',
   usage: 'Save this as Database.java. It needs Java 11 and pgJDBC 42.7 or later.',
+  oldPoolNote:
+    'PgBouncer before 1.22 would set DateStyle before every transaction. The class PooledDriver prevents that, and needs pgJDBC at compile time.',
   pooledNote: 'setSchema and setTransactionIsolation reach other clients, and currentSchema in the URL can be refused.',
   limit: 'no-send-timeout',
   text: (target) => `import com.zaxxer.hikari.HikariDataSource;
@@ -13,7 +40,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.net.SocketAddress;
-import javax.net.SocketFactory;
+${ifRepeatsSet(target, POOLED_IMPORTS)}import javax.net.SocketFactory;
 import jdk.net.ExtendedSocketOptions;
 
 public class Database {
@@ -24,9 +51,9 @@ public class Database {
         pool.setPassword(System.getenv("PGPASSWORD"));
         pool.setConnectionTimeout(${PAUSE_SECONDS * 1000});
         pool.addDataSourceProperty("socketFactory", Sockets.class.getName());
-        return pool;
+${ifRepeatsSet(target, USE_POOLED_DRIVER)}        return pool;
     }
-
+${ifRepeatsSet(target, POOLED_DRIVER)}
     public static class Sockets extends SocketFactory {
         public Socket createSocket() throws IOException {
             // connectTimeout can cover all hosts together, so a dead host would use it up.
@@ -48,6 +75,10 @@ public class Database {
     }
 }`,
 };
+
+function ifRepeatsSet({ repeatsSet }: Target, text: string): string {
+  return repeatsSet ? text : '';
+}
 
 /** socketTimeout is not set, because it would end long queries. */
 function jdbcUrl(target: Target): string {

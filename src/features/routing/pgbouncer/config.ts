@@ -54,6 +54,7 @@ export const PGBOUNCER_DEFAULTS = {
 } as const;
 
 const PREPARED_STATEMENTS_SINCE = '1.21';
+const LEARNS_SPELLING_SINCE = '1.22';
 const USER_LIMIT_SINCE = '1.24';
 /** Every login needs the lookup user in its database. A limit of 0 would inherit the general one. */
 const LOOKUP_EXEMPTION = ['[users]', `${AUTH_USER} = max_user_connections=100000`, ''];
@@ -70,6 +71,11 @@ export function limitsUsersAcrossDatabases(version: string | undefined): boolean
 /** Named prepared statements, in transaction mode. */
 export function supportsPreparedStatements(version: string | undefined): boolean {
   return isAtLeast(version, PREPARED_STATEMENTS_SINCE);
+}
+
+/** Older versions keep a client's own spelling of a setting, such as DateStyle=ISO, and so set it before each transaction. */
+export function learnsSpelling(version: string | undefined): boolean {
+  return isAtLeast(version, LEARNS_SPELLING_SINCE);
 }
 
 /** Throws Refusal if an option is invalid. */
