@@ -62,6 +62,8 @@ export class BusyShop {
       checkpoint_timeout: '15min',
       // A forced WAL switch writes up to 16 MB on each disk. The commits that wait for it would decide the percentiles of whichever period it fell in.
       archive_timeout: '1h',
+      // "setup apply" gives a new cluster this, and "setup render" does not. A baseline stands for an existing cluster.
+      ...(checkout === undefined && { wal_compression: 'lz4' }),
     };
     let lab: DriverLab | undefined;
     try {

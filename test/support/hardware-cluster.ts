@@ -19,7 +19,9 @@ export interface HardwareCluster {
 export function shareHardware(mode: Exclude<SyncMode, 'off'>, dcs: Settings = {}): () => Promise<HardwareCluster> {
   let cluster: TestCluster;
   let hardware: Hardware;
-  shareCluster({ ...HARDWARE_OPTIONS, dcs: { ...syncModeSettings(mode), failsafe_mode: true, ...dcs } }, (prepared) => {
+  // The WAL is compressed, as in a new cluster from setup.
+  const options = { ...HARDWARE_OPTIONS, parameters: { wal_compression: 'lz4' } };
+  shareCluster({ ...options, dcs: { ...syncModeSettings(mode), failsafe_mode: true, ...dcs } }, (prepared) => {
     cluster = prepared;
     hardware = new Hardware(cluster);
     return hardware.boot(...cluster.members);

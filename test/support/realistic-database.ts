@@ -70,9 +70,13 @@ const SCHEMA = `create table customers (id serial primary key, name text unique,
 const JOBS = `select cron.schedule('0 3 31 2 *', 'delete from visits');
   grant usage on schema cron to staff`;
 
+function pgConfig(version: number, option: string): string {
+  return execFileSync(`${binDirOf(version)}/pg_config`, [option], { encoding: 'utf8' }).trim();
+}
+
 /** Those that are installed for this version. */
 export function extensionsOf(version: number): readonly string[] {
-  const dir = execFileSync(`${binDirOf(version)}/pg_config`, ['--pkglibdir'], { encoding: 'utf8' }).trim();
+  const dir = pgConfig(version, '--pkglibdir');
   return ['pgaudit', 'pg_cron', 'pg_stat_statements'].filter((name) => existsSync(`${dir}/${name}.so`));
 }
 
@@ -85,6 +89,7 @@ export function realisticParameters(version = DEBIAN_MAJOR): Readonly<Record<str
     ...(extensions.includes('pg_cron') && { 'cron.database_name': SHOP }),
     wal_level: 'logical',
     wal_log_hints: 'on',
+    ...(version >= 15 && pgConfig(version, '--configure').includes('--with-lz4') && { wal_compression: 'lz4' }),
     track_commit_timestamp: 'on',
     max_connections: '120',
     max_locks_per_transaction: '96',

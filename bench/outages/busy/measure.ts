@@ -12,8 +12,8 @@ import { type BusyResult, busyTables, figuresText } from './tables.ts';
 
 export const BUSY_IDS: readonly string[] = ['idle', ...Object.keys(BUSY_EVENTS)];
 const BASELINE_IDS = ['idle', 'warm', 'writes'];
-const SIZES = `SELECT format('the database has %s, and the products %s',
-  pg_size_pretty(pg_database_size('shop')), pg_size_pretty(pg_table_size('products')))`;
+const SIZES = `SELECT format('the database has %s, and the products %s; wal_compression is %s',
+  pg_size_pretty(pg_database_size('shop')), pg_size_pretty(pg_table_size('products')), current_setting('wal_compression'))`;
 
 /** `seconds` is the length of one idle run. */
 interface BusyOrder extends CostOrder {

@@ -1,4 +1,4 @@
-// KN0874 to KN0876: setup's checks of other firewalls, and of the distribution.
+// KN0874 to KN0877: setup's checks of other firewalls, and of the distribution.
 import { defineError } from '../problem.ts';
 
 export const PREFLIGHT_ERRORS = {
@@ -16,5 +16,10 @@ export const PREFLIGHT_ERRORS = {
     code: 'KN0876',
     message: 'the packages of Ubuntu 22.04 on {hosts} are too old for setup',
     hint: 'install Ubuntu 24.04 or 26.04, or Debian 12 or 13; or add apt repositories with etcd 3.4, HAProxy 2.6, PgBouncer 1.18 and a current pgBackRest',
+  }),
+  lacksLz4: defineError({
+    code: 'KN0877',
+    message: "the package {name} on {host} was built without lz4, so it cannot replay the cluster's compressed WAL",
+    hint: 'use the package of the distribution or of apt.postgresql.org; for a running cluster, you can instead set wal_compression to off in postgresql.parameters, and apply that change by itself first',
   }),
 };

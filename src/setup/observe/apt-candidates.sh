@@ -62,6 +62,10 @@ if [ -n "$sources" ]; then
   try_apt indextargets --no-release-info
 fi
 
+section dependencies
+[ $# -gt 0 ] && apt-cache -c apt.conf show --no-all-versions "$@" 2>/dev/null |
+  awk '$1 == "Package:" {name = $2} $1 == "Depends:" {$1 = name; print}'
+
 section candidates
 compgen -G 'lists/*_Packages*' && [ $# -gt 0 ] && apt-cache -c apt.conf policy "$@"
 exit 0

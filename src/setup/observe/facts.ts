@@ -61,6 +61,8 @@ export interface HostFacts {
   readonly packages: ReadonlyMap<string, string>;
   /** The versions of the packages that dpkg has unpacked but not configured, because apt is running or was interrupted. */
   readonly unconfigured?: ReadonlyMap<string, string>;
+  /** Whether each installed package of PostgreSQL was built with lz4. */
+  readonly usesLz4?: ReadonlyMap<string, boolean>;
   /** The version of the process, such as 1.18.0. An update of the package does not restart it. */
   readonly runningPgbouncer?: string | undefined;
   readonly listeners: readonly { readonly port: number; readonly program: string }[];
@@ -104,6 +106,8 @@ export interface HostProbe {
   readonly blocked: readonly { readonly address: string; readonly port: number; readonly mustListen: boolean }[];
   /** The version that apt would install, for each missing package. Undefined if apt cannot get its package lists. */
   readonly candidates: ReadonlyMap<string, string> | undefined;
+  /** Whether each of those was built with lz4. */
+  readonly usesLz4?: ReadonlyMap<string, boolean>;
   /** Why apt could not refresh the lists of the host's own repositories. */
   readonly listsError?: string | undefined;
   /** The same for the repositories in the cluster file. */

@@ -19,6 +19,8 @@ dpkg-query -W -f='${db:Status-Status} ${Package} ${Version}\n' | awk '$1 == "ins
 section unconfigured
 dpkg-query -W -f='${db:Status-Eflag} ${db:Status-Status} ${Package} ${Version}\n' |
   awk '/^ok (unpacked|half-configured|triggers-)/ {print $3, $4}'
+section dependencies
+dpkg-query -W -f='${Package} ${Depends}\n' 'postgresql-[0-9][0-9]'
 section automaticReboot
 [ -x /usr/bin/unattended-upgrade ] && apt-config shell value Unattended-Upgrade::Automatic-Reboot/b
 section watchdogs

@@ -27,6 +27,12 @@ export function linesOf(text: string): readonly string[] {
   return text.split('\n').filter((line) => line !== '');
 }
 
+/** Reads lines with a package's name and its dependencies. Debian's tools derive those from the libraries that its programs use. */
+export function parseLz4Use(text: string): ReadonlyMap<string, boolean> {
+  const packages = [...text.matchAll(/^(\S+) (\S.*)$/gm)];
+  return new Map(packages.map(([, name = '', dependencies = '']) => [name, /\bliblz4-/.test(dependencies)]));
+}
+
 export function factsScript(spec: ClusterSpec): string {
   const { name, postgres } = spec;
   const units = [...Object.values(UNITS), ...Object.values(STOCK_UNITS)].join(' ');
@@ -55,6 +61,7 @@ export function parseFacts(output: string): HostFacts {
     ...parseHardware(lines('hardware')),
     packages: pairs('packages'),
     unconfigured: pairs('unconfigured'),
+    usesLz4: parseLz4Use(section('dependencies')),
     runningPgbouncer: lines('runningPgbouncer')[0],
     listeners,
     services,

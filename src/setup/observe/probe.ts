@@ -7,7 +7,7 @@ import type { Shell, ShellResult } from '../remote/shell.ts';
 import { portsOf } from '../render/firewall-files.ts';
 import { UNITS } from '../render/layout.ts';
 import { type HostProbe, isRunning, type ObservedHost } from './facts.ts';
-import { linesOf, parseSections } from './host-facts.ts';
+import { linesOf, parseLz4Use, parseSections } from './host-facts.ts';
 
 const PROBE_MS = 60_000;
 /** More than the sum of the limits in apt-candidates.sh. */
@@ -73,6 +73,7 @@ export async function probeHost(shell: Shell, ports: HostProbe['blocked'], apt?:
       section('candidates') === ''
         ? undefined
         : new Map([...candidates].map(([, name = '', version = '']) => [name, version])),
+    usesLz4: parseLz4Use(section('dependencies')),
     listsError: firstAptError(section('listsError')),
     sourcesError: firstAptError(section('sourcesError')),
   };

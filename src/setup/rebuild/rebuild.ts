@@ -150,6 +150,7 @@ async function prepare(record: Rebuild, source: Source | undefined, run: Run): P
       ...run.options,
       rebuild: record,
       hasKeptBackups: source?.hasKeptBackups,
+      savedConfig: source && savedIn(source)?.config,
       planner: (input) => planRebuild(input, source),
     },
     run,

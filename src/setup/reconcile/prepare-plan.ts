@@ -1,4 +1,5 @@
 // The part that `plan` and `apply` share: observe, check and plan.
+import type { JsonRecord } from '../../core/model/json-record.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { TEAM_ERRORS } from '../../errors/features/team.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
@@ -39,6 +40,7 @@ import { reviewAccess } from '../plan/access-review.ts';
 import { type Plan, stepsOf } from '../plan/step.ts';
 import { planSummary } from '../plan/summary.ts';
 import { transitionOf } from '../plan/transition.ts';
+import { compressesWal, lz4Problems } from '../plan/wal-compression.ts';
 import {
   checkOwnVersion,
   faultWarnings,
@@ -70,6 +72,8 @@ export interface PlanOptions
   readonly rebuild?: Rebuild;
   /** The repository to rebuild from has backups with marks. */
   readonly hasKeptBackups?: boolean | undefined;
+  /** The /config of the cluster to rebuild. */
+  readonly savedConfig?: JsonRecord | undefined;
   readonly planner?: (input: PlanInput) => Plan;
 }
 
@@ -173,6 +177,7 @@ async function prepareWith(
   refuse(
     [
       ...preflightProblems({ spec, fixed, observation, probes }),
+      ...lz4Problems({ spec, fixed, observation, probes }, observation.cluster?.config ?? options.savedConfig),
       ...pauseProblems(options.file, spec, observation.cluster?.config),
       ...(await virtualIpProblems(observation, observer)),
       ...(isProblem(found) ? [found] : await keptBackupProblems(observation, found, options, observer)),
@@ -279,6 +284,7 @@ async function baseOf(
     secrets: spec.recipients.length === 0 ? secrets : withAppliedRevisions(secrets),
     versions,
     installedPool,
+    compressesWal: compressesWal({ spec, fixed, observation, probes }),
     fileRecords: recordFiles(record, spec.text ?? '', hosts),
     hardware: nodes.length === 0 ? undefined : smallestHardware(nodes),
   };

@@ -16,6 +16,8 @@ export interface Blueprint {
   readonly etcdHosts: readonly Host[];
   /** The smallest node's. Undefined leaves PostgreSQL untuned. */
   readonly hardware: Hardware | undefined;
+  /** wal_compression is lz4 unless the cluster file states it. */
+  readonly compressesWal?: boolean;
   readonly dynamicKeys: readonly (readonly string[])[];
   /** The programs' versions, by host name and package. They are unknown if no host is contacted. */
   readonly versions?: ReadonlyMap<string, ReadonlyMap<string, string>>;

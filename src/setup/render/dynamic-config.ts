@@ -91,7 +91,7 @@ export function plannedConnections({ postgres }: ClusterSpec): number {
   return Number(postgres.parameters['max_connections']) || MAX_CONNECTIONS;
 }
 
-export type ConfigSource = Pick<Blueprint, 'spec' | 'hardware'> & Partial<Pick<Blueprint, 'fixed'>>;
+export type ConfigSource = Pick<Blueprint, 'spec' | 'hardware'> & Partial<Pick<Blueprint, 'fixed' | 'compressesWal'>>;
 
 /** 0 if it is not known. */
 function versionOf({ spec, fixed }: ConfigSource): number {
@@ -134,6 +134,7 @@ export function initialConfig(source: ConfigSource): JsonRecord {
     ...essentialParameters(source),
     ...NEW_CLUSTER_PARAMETERS,
     ...slotSyncParameters(source),
+    ...(source.compressesWal === true && { wal_compression: 'lz4' }),
     ...Object.fromEntries(tuning.map(({ name, value }) => [name, value])),
   });
   const defaults = {

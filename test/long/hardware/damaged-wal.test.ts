@@ -52,6 +52,7 @@ describe.skipIf(hardwareMissing() !== undefined)(`damaged WAL in mode ${mode}`, 
     const writer = await startWriter(cluster);
     const timeline = await timelineOf(primary);
     expect(await primary.show('restart_after_crash')).toBe('off');
+    expect(await primary.show('wal_compression')).toBe('lz4');
     await crashBackend(primary);
     await until('the agent checks the WAL', async () => (await primary.log()).includes('checking its WAL'));
     expect(await until('the primary is back', () => timelineOf(primary))).toBe(timeline);

@@ -100,6 +100,7 @@ test.skipIf(!IS_AVAILABLE)('no transaction fails, and nothing is lost', { timeou
   const { members = [], notes } = await upgrade(primary, ...TARGET, '--disable-subscriptions');
   await clients.served();
   await clients.stop();
+  expect(await primary.sql('show wal_compression')).toEqual([{ wal_compression: 'lz4' }]);
   const transactions = await stopPgbench();
   expect([clients.failures, await clients.lost()]).toEqual([[], []]);
   expect((await primary.log()).slice(logged)).not.toMatch(/event=sync\.changed.* voters=""/);

@@ -36,7 +36,9 @@ describe('a former primary rejoins', () => {
     if (bench.account !== undefined) chownSync(archive, bench.account.uid, bench.account.gid);
     const archive_command = `test -e ${archive}/open && cp %p ${archive}/%f`;
     const archiving = { archive_mode: 'on', archive_command, logging_collector: 'on' };
-    a = await bench.primary('a', { ...SETTINGS, parameters: { ...SETTINGS.parameters, ...archiving } });
+    const parameters = { ...SETTINGS.parameters, ...archiving, wal_compression: 'lz4' };
+    a = await bench.primary('a', { ...SETTINGS, parameters });
+    expect(await a.sql('SHOW wal_compression')).toEqual([{ wal_compression: 'lz4' }]);
     b = await bench.standby('b', a);
     await a.sql('CREATE TABLE kept (n int)', 'INSERT INTO kept VALUES (1)');
     await eventually('b has it', () =>
@@ -46,6 +48,8 @@ describe('a former primary rejoins', () => {
       ),
     );
     await b.done({ kind: 'cutOff', settings: SETTINGS });
+    // After a checkpoint, the diverged WAL has a compressed image of the page.
+    await a.sql('CHECKPOINT');
     await a.sql('INSERT INTO kept VALUES (666)', "DO $$BEGIN RAISE LOG 'last words'; END$$", 'SELECT pg_switch_wal()');
     await b.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS });
     await b.sql('INSERT INTO kept VALUES (2)');

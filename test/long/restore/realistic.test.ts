@@ -38,6 +38,7 @@ describeVersions([15, 18], 'PostgreSQL %i', (version) => {
     const disks = scratchDirectory('fast', 'brief');
     const server = await startLoneShop(version);
     await server.sql('create role replicator login replication');
+    expect(await server.sql("select current_setting('wal_compression') as value")).toBe('lz4');
     await server.takeBaseBackup();
     const mark = (name: string) =>
       server.sql(`select pg_create_restore_point('${name}')`).then(() => contentsOf(server));

@@ -25,6 +25,7 @@ export function describeApplication(installed: () => Installation): void {
       expect(await client.onPort(6432).sql('SHOW statement_timeout; SHOW app.name')).toBe("30s\nit's \\ me");
       expect(await client.sql("COMMENT ON EXTENSION pg_trgm IS 'ours'; SELECT similarity('a', 'a')")).toBe('1');
       expect(await client.sql("SELECT rolconnlimit FROM pg_roles WHERE rolname = 'shop'")).toBe('50');
+      expect(await client.sql('SHOW wal_compression')).toBe('lz4');
       await client.onPort(5000).sql('SET ROLE NONE; CREATE DATABASE test_shop');
       await lab.node(1).run('kornakctl --strict-exit stats queries');
       expect(await lab.plan(APPLICATION_FILE)).toMatchObject({ code: 0, stdout: 'Nothing to change.\n' });
