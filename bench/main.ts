@@ -50,7 +50,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- checksums [--seconds S]
        npm run bench -- memory   [--seconds S] [--baseline CHECKOUT] [--plain]
        npm run bench -- routing  [--runs N] [--fault ${ROUTING_PARTS.join('|')}]...
-       npm run bench -- stack    [--runs N] [--seconds S] [--fault ${STACK_WORKLOADS.join('|')}]...
+       npm run bench -- stack    [--runs N] [--seconds S] [--baseline CHECKOUT] [--fault ${STACK_WORKLOADS.join('|')}]...
        npm run bench -- buffer-list [--sizes 64 (GB of shared buffers)]
        npm run bench -- table-checks [--sizes 10000]
        npm run bench -- import   [--runs N] [--sizes 200,2048 (MB)]
@@ -75,6 +75,7 @@ outages gives the README's primary 10 switchovers, 10 kills and 10 power cuts, a
 Its --plain adds a cluster without a bucket.
 outages --busy runs each event 3 times in a shop with ${SHOP_SIZE.totalMB} MB, of which ${SHOP_SIZE.hotMB} MB are in use, on limited disks. --scale multiplies
 the total. Without --only, the baseline runs idle, warm and writes. --seconds is the time of an idle run. Logs go to traces/.
+stack also measures the default paths of Autobase and Pigsty. Its --baseline prints other settings for jdbc and asyncpg.
 drivers --routed puts the nodes in three subnets, and compares the local proxy with the virtual IP.
 stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary.
 The vip- disturbances run on the installed cluster, where a move of the virtual IP or a client's error counts too.
@@ -289,7 +290,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
   memory: () => measureMemory({ seconds, journal, say, baseline: values.baseline, isPlain: values.plain }),
   routing: () =>
     measureRouting({ runs: count(values.runs ?? '20', '--runs'), only: faults(ROUTING_PARTS), journal, say }),
-  stack: () => measureStack({ runs, seconds, only: faults(STACK_WORKLOADS), journal, say }),
+  stack: () => measureStack({ runs, seconds, only: faults(STACK_WORKLOADS), baseline: values.baseline, journal, say }),
   'buffer-list': () => measureBufferList({ sizes: sizes([64]), journal, say }),
   'table-checks': () => measureTableChecks({ sizes: sizes([10_000]), journal, say }),
   import: () => measureImport({ sizes: sizes([200, 2048]), runs, journal, say }),

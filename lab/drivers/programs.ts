@@ -76,10 +76,15 @@ export function compilePgx(): Promise<void> {
   return goBuild('github.com/jackc/pgx/v5/pgxpool');
 }
 
-/** Returns the command to run in the empty directory `dir`. */
-export async function buildClient(driver: DriverName, printed: string, dir: string): Promise<readonly string[]> {
+/** Returns the command to run in the empty directory `dir`. `sources` is the folder with the clients' own code. */
+export async function buildClient(
+  driver: DriverName,
+  printed: string,
+  dir: string,
+  sources = 'lab/drivers/clients',
+): Promise<readonly string[]> {
   const { source, settings, build } = PROGRAMS[driver];
-  await copyFile(join(PACKAGE_ROOT, 'lab/drivers/clients', source), join(dir, source));
+  await copyFile(join(PACKAGE_ROOT, sources, source), join(dir, source));
   await writeFile(join(dir, settings), `${printed}\n`);
   return build(dir, driver);
 }
