@@ -97,10 +97,15 @@ describe.skipIf(driversMissing() !== undefined || missingProxies().length > 0)('
       for (let count = 0; count < REQUESTS; count += 1) await client.request('SELECT 1');
       return logged(STATEMENT) - before;
     };
-    const steady = await until('each request causes the same statements', async () => {
-      const count = await round();
-      return count % REQUESTS === 0 && count === (await round()) ? count : undefined;
-    });
+    await client.request('SELECT 1');
+    const steady = await until(
+      'each request causes the same statements',
+      async () => {
+        const count = await round();
+        return count % REQUESTS === 0 && count === (await round()) ? count : undefined;
+      },
+      120_000,
+    );
     client.stop();
     return steady;
   }

@@ -78,6 +78,20 @@ describe('the settings for an installed cluster', () => {
     expect(text.includes('prepareThreshold=0')).toBe(isOff);
   });
 
+  it.each([
+    [['1.24.1', '1.22.0'], 'pooled', false],
+    [['1.24.1', '1.21.0'], 'pooled', true],
+    [[], 'pooled', true],
+    [['1.18.0'], 'session', false],
+  ] as const)('with PgBouncer %j in mode %s prevent a repeated SET: %s', (installed, mode, prevents) => {
+    const spec = specOf([1, 2, 3]);
+    const versions = new Map(installed.map((text, at) => [`n${at + 1}`, new Map([['pgbouncer', text]])]));
+    for (const driver of ['jdbc', 'asyncpg'] as const) {
+      const { text } = recipeFor(endpointsOf({ spec, versions }), { driver, mode });
+      expect(/DateStyle|client_encoding/.test(text)).toBe(prevents);
+    }
+  });
+
   it('keep unusual names as text', () => {
     const name = String.raw`a b'"\@/?&#<%= é %>`;
     const request = { user: name, database: name, caFile: name };
