@@ -1,5 +1,5 @@
 // Whether a cluster compresses its WAL by default. A PostgreSQL that was built without lz4 can neither start with that setting nor replay such WAL.
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { PREFLIGHT_ERRORS } from '../../errors/features/preflight.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { hostLabel, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';

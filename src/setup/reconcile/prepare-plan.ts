@@ -1,5 +1,5 @@
 // The part that `plan` and `apply` share: observe, check and plan.
-import type { JsonRecord } from '../../core/model/json-record.ts';
+import type { JsonRecord } from '../../core/basics/json-record.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { TEAM_ERRORS } from '../../errors/features/team.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
