@@ -213,6 +213,13 @@ describe('a primary whose WAL reaches no standby', () => {
     expect(afterMs[0]).toBeLessThan(10_000);
   });
 
+  test('is killed again if it survives, even once the link works', () => {
+    const obs = observation({ postgres: primary(), lease: held(10), cluster: view({ leader: leaderKey('a') }) });
+    const yielding = { kind: 'link', why: 'WAL reaches no standby', term: 10 } as const;
+    const { rule, plan, events } = decide(obs, memory({ servingTerm: 10, yielding }));
+    expect({ rule, steps: plan.steps, events }).toMatchObject({ rule: 'H20', steps: [{ kind: 'fence' }], events: [] });
+  });
+
   test.for<[string, Partial<Scene>]>([
     ['the standbys receive the packets, as with stalled disks', { retransmissions: () => 0 }],
     ['only one connection loses packets', { retransmissions: (ms, name) => (name === 'b' ? ms : 0) }],

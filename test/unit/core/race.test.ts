@@ -772,3 +772,33 @@ describe('the leader of a scheduled switchover', () => {
     },
   ]);
 });
+
+describe('a member that would win leaves the lock to others', () => {
+  const concerns = [{ kind: 'reindex', detail: 'glibc 2.36 instead of 2.31' }] as const;
+  const fitness = { missingVolumes: [], isCheckingVolumes: false, concerns, refusedLogins: [] };
+  const switchedAway = {
+    votes: both(1000, 990),
+    failover: { value: { leader: 'a' }, revision: 9 },
+    last: { value: { name: 'a', term: 10, timeline: 1, lsn: at(950), final: true }, revision: 11 },
+  };
+  table([
+    {
+      name: 'if it would have to rebuild the indexes',
+      cluster: { votes: both(1000, 990), term: { value: { name: 'b', timeline: 1 }, revision: 10 } },
+      more: { postgres: { ...standby(), fitness } },
+      rule: 'V60',
+      why: 'another collation library',
+    },
+    {
+      name: 'after its switchover without a candidate',
+      cluster: switchedAway,
+      rule: 'V60',
+      why: 'after the switchover',
+    },
+    {
+      name: 'but not if no other member may lead',
+      cluster: { ...switchedAway, members: tagged({ nofailover: true }) },
+      rule: 'V80',
+    },
+  ]);
+});
