@@ -70,6 +70,13 @@ test('a login that is refused in a burst every hour gets one warning', async () 
   expect((await warnings(`ooooo${hour.repeat(3)}${' '.repeat(120)}`, MINUTE)).states).toMatch(/^\.+!+\.+$/);
 });
 
+test('refusals between the bursts of a worker warn once, and again only when a burst is overdue', async () => {
+  const burst = (pause: string) => 'O'.repeat(5 * MINUTE) + pause.padEnd(10 * MINUTE);
+  const twice = (burst('').repeat(4) + burst('r'.repeat(8 * MINUTE))).repeat(2);
+  expect((await warnings(twice, 1)).states).toMatch(/^\.+!+\.+$/);
+  expect((await warnings(twice + burst('r'.repeat(25 * MINUTE)), 1)).states).toMatch(/^\.+!+\.+!+$/);
+});
+
 test('the warning has the statement, the error and the remedy', async () => {
   expect((await warnings('Oxxx', MINUTE)).breakages).toMatchObject([
     { query: 'order', failures: 3, cause: expect.stringContaining('denied for table orders'), hint: /GRANT/ },

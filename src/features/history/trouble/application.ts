@@ -28,6 +28,8 @@ const APPLICATION = z.object({
   usual_idle: z.number().default(0),
   /** The time in which it has worked. */
   worked: z.number().default(0),
+  /** The length of its previous pause. */
+  last_pause: z.number().default(0),
   /** The last pauses that ended its working day, or raised a warning. */
   stops: z.array(z.object({ since_ms: z.number(), length: z.number() })).default([]),
   /** The time in which it worked, minus the time in which it did not. A sudden long pause costs a day. */

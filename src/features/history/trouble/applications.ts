@@ -31,6 +31,7 @@ const NEWCOMER = {
   usual_dip: 0,
   usual_idle: 0,
   worked: 0,
+  last_pause: 0,
   stops: [],
   regularity: 0,
   streak: 0,

@@ -19,7 +19,7 @@ import {
   standingOf,
   WORK_PER_S_MIN,
 } from './application.ts';
-import { beganWithoutRefusals, hasSuccessor, isHabit } from './pauses.ts';
+import { beganWithoutRefusals, hasSuccessor, isBetweenBursts, isHabit } from './pauses.ts';
 import { movingAverage } from './usual.ts';
 
 const AGE_MIN = 3;
@@ -75,7 +75,7 @@ export function suspectRefusals(application: Application, all: Applications, see
 /** Whether this refusal is unusually frequent for the application, in a pause that is too long for chance. */
 export function isOverdue(key: string, refusal: string, all: Applications, seen: Observation): boolean {
   const it = all.list.find((each) => each.key === key);
-  if (it?.pause === undefined) return false;
+  if (it?.pause === undefined || isBetweenBursts(it)) return false;
   return it.usual_idle ** it.pause.length <= OVERDUE && refusal in suspectRefusals(it, all, seen);
 }
 

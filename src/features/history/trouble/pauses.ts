@@ -41,6 +41,11 @@ export function isHabit({ since_ms: sinceMs, length }: Pause, stops: Application
   });
 }
 
+/** It works in bursts, as a queue's workers do, and this pause is like the one before. */
+export function isBetweenBursts({ pause, last_pause: lastPause }: Application): boolean {
+  return pause !== undefined && !pause.is_stop && pause.length <= HABIT.lengthFactor * lastPause;
+}
+
 /** It stopped some minutes ago, and no unusual refusal has followed. */
 export function beganWithoutRefusals({ length, refusal }: Pause): boolean {
   return refusal === undefined && length >= FINISHED.withoutRefusals;
@@ -56,17 +61,18 @@ export function nextPresence(
   all: Applications,
   seen: Observation,
   refusal: string | undefined,
-): Pick<Application, 'regularity' | 'streak' | 'pause' | 'stops'> {
-  const [{ regularity, stops }, work] = [application, seen.work[application.key]];
+): Pick<Application, 'regularity' | 'streak' | 'pause' | 'last_pause' | 'stops'> {
+  const [{ regularity, last_pause: lastPause, stops }, work] = [application, seen.work[application.key]];
   const streak = work === undefined ? 0 : application.streak + 1;
   const mayTrickle = application.pause?.is_unexpected === true && streak < TRICKLE.streak;
   if (work !== undefined && !(mayTrickle && work < TRICKLE.workPerS)) {
     const grown = Math.min(REGULARITY_MAX, regularity + 1);
-    return { regularity: grown, streak, pause: undefined, stops: stopsAfterPause(application) };
+    const ended = application.pause?.length ?? lastPause;
+    return { regularity: grown, streak, pause: undefined, last_pause: ended, stops: stopsAfterPause(application) };
   }
   const pause = nextPause(application, all, seen, refusal);
   const cost = pause.is_sudden && pause.length === SILENCE.from ? REGULAR.max : Number(!seen.hasTrouble);
-  return { regularity: Math.max(0, regularity - cost), streak, pause, stops };
+  return { regularity: Math.max(0, regularity - cost), streak, pause, last_pause: lastPause, stops };
 }
 
 function stopsAfterPause({ pause, stops }: Application): Application['stops'] {
