@@ -155,6 +155,22 @@ describeVersions([13, 18], 'on PostgreSQL %i', (version) => {
     expect(await server.sql('select count(*) as value from orders', 'shop')).toBe('1');
   });
 
+  test('a table returns with a foreign key to one whose generated column calls a chain of functions', async () => {
+    const { server, as, restore } = await start(
+      version,
+      `create function folded(text) returns text immutable language sql as 'select lower($1)';
+      create function sort_key(text) returns text immutable language sql as 'select public.folded($1)';
+      create table people (id int primary key, name text, key text generated always as (sort_key(name)) stored);
+      create table orders (buyer int references people); insert into people values (1, 'A'); insert into orders values (1)`,
+    );
+    await as('app', 'shop', 'drop table orders');
+
+    expect((await restore({ table: 'orders', as: 'orders' })).rows).toBe(1);
+    expect(await server.sql("select conname as value from pg_constraint where contype = 'f'", 'shop')).toBe(
+      'orders_buyer_fkey',
+    );
+  });
+
   // Statistics on expressions exist from version 14 on.
   if (version >= 14)
     test('a table returns with statistics whose function calls another one', async () => {

@@ -121,6 +121,12 @@ function unvalidatedChecks(entries: Entries, own: Entries): Entries {
   );
 }
 
+/** The objects that functions seem to name while the `chosen` entries calculate or check values, with all that those need. */
+function namedInEvaluation(entries: Entries, chosen: Entries): Entries {
+  const evaluated = chosen.filter(({ type }) => EVALUATED.test(type));
+  return namedByFunctions(entries, withNeeded(entries, evaluated));
+}
+
 /**
  * What the scratch database needs, which does not include the plain indexes. `lookups` has the rows of the other tables that the
  * table's constraints and generated columns may read. `afterRows` is not among the `definitions`.
@@ -130,13 +136,6 @@ export function scratchEntries(
   { own }: TableEntries,
 ): Record<'required' | 'definitions' | 'lookups' | 'afterRows', Entries> {
   const required = except(own, withDependents(own, own.filter(isPlainIndex)));
-  const named = namedByFunctions(
-    entries,
-    withNeeded(
-      entries,
-      required.filter(({ type }) => EVALUATED.test(type)),
-    ),
-  );
   const namesObjects = withNeeded(entries, required).some(
     ({ type, sql }) => /^(TABLE|TYPE|DOMAIN)$/.test(type) && OBJECT_COLUMN.test(sql),
   );
@@ -145,16 +144,18 @@ export function scratchEntries(
   const hasExclusion = required.some(({ sql }) => sql.includes(' EXCLUDE USING '));
   const extensions = hasExclusion ? entries.filter(({ type }) => type === 'EXTENSION') : [];
   const checks = unvalidatedChecks(entries, own);
+  const needed = withNeeded(entries, [...required, ...nameable, ...extensions, ...checks]);
+  // Creating another table, such as one that a foreign key refers to, looks into its functions too.
   const definitions = withDependents(
     entries,
-    withNeeded(entries, [...required, ...named, ...nameable, ...extensions, ...checks]),
+    [...needed, ...namedInEvaluation(entries, needed)],
     ({ type }) => type === 'ACL',
   );
   const afterRows = withDependents(definitions, checks);
   return {
     required,
     definitions: except(definitions, afterRows),
-    lookups: except(rowsOf(entries, named), own),
+    lookups: except(rowsOf(entries, namedInEvaluation(entries, required)), own),
     afterRows,
   };
 }
