@@ -203,12 +203,12 @@ export function aSession(scenario: Scenario): FakeSession {
   };
 }
 
-export function member(port: number, role: string, more = ''): string {
+function member(port: number, role: string, more = ''): string {
   const url = `"conn_url":"postgres://127.0.0.1:${port}/postgres","api_url":"http://127.0.0.1:${port + 2578}/patroni"`;
   return `{${url},"state":"running","role":"${role}","timeline":1,"xlog_location":67108960${more}}`;
 }
 
-export const STREAMS = ',"replay_lsn":67108960,"receive_lsn":67108960,"replication_state":"streaming"';
+const STREAMS = ',"replay_lsn":67108960,"receive_lsn":67108960,"replication_state":"streaming"';
 
 /** A healthy cluster with a primary and one replica. */
 export const BATMAN: Readonly<Record<string, string>> = {
