@@ -155,6 +155,19 @@ describeVersions([13, 18], 'on PostgreSQL %i', (version) => {
     expect(await server.sql('select count(*) as value from orders', 'shop')).toBe('1');
   });
 
+  test('a partition returns with the unvalidated check of a table two levels above it', async () => {
+    const { server, as, restore } = await start(
+      version,
+      `create table orders (id int) partition by range (id); create table early partition of orders default partition by list (id);
+      create table few partition of early default; insert into orders values (1); alter table orders add check (id > 1) not valid`,
+    );
+    await as('app', 'shop', 'drop table few');
+
+    await restore({ table: 'few', as: 'few' });
+
+    expect(await server.sql('select id as value from orders', 'shop')).toBe('1');
+  });
+
   test('a table returns with a foreign key to one whose generated column calls a chain of functions', async () => {
     const { server, as, restore } = await start(
       version,

@@ -121,6 +121,12 @@ function unvalidatedChecks(entries: Entries, own: Entries): Entries {
   );
 }
 
+/** The entries that attach one of the `chosen` tables to another. Without them, a check would not reach the lower levels. */
+function attachmentsAmong(entries: Entries, chosen: Entries): Entries {
+  const ids = new Set(chosen.map(({ id }) => id));
+  return entries.filter(({ type, needs }) => type === 'TABLE ATTACH' && needs.every((id) => ids.has(id)));
+}
+
 /** The objects that functions seem to name while the `chosen` entries calculate or check values, with all that those need. */
 function namedInEvaluation(entries: Entries, chosen: Entries): Entries {
   const evaluated = chosen.filter(({ type }) => EVALUATED.test(type));
@@ -148,7 +154,7 @@ export function scratchEntries(
   // Creating another table, such as one that a foreign key refers to, looks into its functions too.
   const definitions = withDependents(
     entries,
-    [...needed, ...namedInEvaluation(entries, needed)],
+    [...needed, ...attachmentsAmong(entries, needed), ...namedInEvaluation(entries, needed)],
     ({ type }) => type === 'ACL',
   );
   const afterRows = withDependents(definitions, checks);
