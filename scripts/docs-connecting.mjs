@@ -29,7 +29,7 @@ function section(driver) {
     ...(misuse ? [misuse] : []),
     `\`--pooled\` changes or adds the following. ${pooledNote}`,
     block(added.map((line) => (language === 'js' ? line.slice(2) : line.trim()))),
-    ...(oldPoolNote ? [`${oldPoolNote} The command prints it.`] : []),
+    ...(oldPoolNote ? [`${oldPoolNote} Run the command to get the class.`] : []),
     ...(stillPrepares ? [`Before 1.21, PgBouncer has no named prepared statements. ${stillPrepares}`] : []),
   ];
   return `${paragraphs.join('\n\n')}\n`;

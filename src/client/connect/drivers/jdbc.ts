@@ -32,7 +32,8 @@ export const JDBC: Driver = {
   language: 'java',
   usage: 'Save this as Database.java. It needs Java 11 and pgJDBC 42.7 or later.',
   oldPoolNote:
-    'PgBouncer before 1.22 would set DateStyle before every transaction. The class PooledDriver prevents that, and needs pgJDBC at compile time.',
+    'PgBouncer before 1.22 would set DateStyle before every transaction. The class PooledDriver prevents that, and needs pgJDBC at compile time. ' +
+    'HikariCP may warn that this class is not registered, which is harmless.',
   pooledNote: 'setSchema and setTransactionIsolation reach other clients, and currentSchema in the URL can be refused.',
   limit: 'no-send-timeout',
   text: (target) => `import com.zaxxer.hikari.HikariDataSource;
