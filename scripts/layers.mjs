@@ -70,6 +70,7 @@ export const SIMULATION = { imports: [...BASE, 'runtime'], ...PURE };
 
 /** The folders of src/core. Each may import only those in earlier rows, so no two import each other. */
 export const CORE_LEVELS = [
+  // What the settings are built on: records, names and PostgreSQL's versions.
   ['basics'],
   ['settings'],
   ['model'],
@@ -95,7 +96,7 @@ export const DECIDE_FLOORS = {
     imports: ['context', 'questions'],
   },
   tasks: {
-    contents: "The leader's routine work, which one rule combines",
+    contents: 'Routine work on slots, /sync and the records in etcd, which rules combine into one plan',
     imports: ['context', 'questions', 'actions'],
   },
   rules: {

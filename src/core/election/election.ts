@@ -131,8 +131,8 @@ function count({ view, me, mine, votes, polled }: Race): ElectionResult {
   const { sync } = view;
   const isNotAhead = ({ position }: { readonly position: WalPosition }): boolean =>
     comparePositions(position, me.position) <= 0;
-  // I5: a vote that is ahead does not count, or the new timeline would begin before commits that its owner has
-  // confirmed.
+  // I2, I5: a vote that is ahead must not fill the quorum. Its owner may be the only one of those members with an
+  // acknowledged commit.
   const counted = [...votes.filter(isNotAhead), mine];
   if (syncSetOf(view).length === 0) {
     const ahead = [...votes, ...polled].filter((each) => !isNotAhead(each)).map((each) => each.name);

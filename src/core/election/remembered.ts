@@ -1,5 +1,6 @@
 // What etcd remembers of the last leader's WAL, and how far a member is behind it. LSNs on different timelines cannot simply be
-// subtracted, because the same LSN holds different WAL after a fork. In these drawings, LSNs grow to the right.
+// subtracted, because the same LSN holds different WAL after a fork. In these drawings, LSNs grow to the right, and
+// `published` is the last leader's position in `kornak/last`.
 //
 // 1. The member is on an older timeline (sharedReach). Its WAL counts only up to the fork, however far it goes on.
 //
@@ -8,15 +9,17 @@
 //                          ├── behind ──┤
 //
 // 2. The member is on a timeline that the leader's history does not contain (leftOlderAt). Where it forked is not known, so its WAL
-//    counts only up to the first known fork.
+//    counts up to the first known fork. If it forked earlier, as at `?`, the lag is underestimated. If the known history begins
+//    after its timeline, none of its WAL counts.
 //
-//      timeline 2      ?──────────────────────── member
-//      timeline 1  ────────┐
+//      timeline 2      ┌──────────────────────── member
+//      timeline 1  ────?───┐
 //      timeline 3          └──────────── published
 //                          ├── behind ──┤
 //
-// 3. The member is on a newer timeline, whose leader has published nothing yet (reachOfNewer). The election that began that
-//    timeline gave up the WAL after the fork, so the member is not behind.
+// 3. The member is on a newer timeline, whose leader has published nothing yet (reachOfNewer). If the latest term began that
+//    timeline, or began on it, its election gave up the WAL after `term.from`, where the winner's WAL ended. A member that has
+//    reached that point is not behind, unless a Patroni leader has published a position since.
 //
 //      timeline 1  ────────┬──────────── published
 //      timeline 2          └──── member

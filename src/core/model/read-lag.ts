@@ -40,7 +40,7 @@ export function noteReadLag(last: ReadLag | undefined, observation: Observation,
   const newest = leaderPosition(observation, sql, loopWaitMs);
   const noted = { ...newest, sinceMs: Math.min(newest.sinceMs, before.informedMs + GAP_MS) };
   // After a failover, positions beyond the new leader's no longer exist.
-  const isCertain = isStreaming(sql) && observation.cluster.kind === 'seen';
+  const isCertain = isReceiverStreaming(sql) && observation.cluster.kind === 'seen';
   const earlier = before.pending.map((it) => (isCertain && it.lsn > noted.lsn ? { ...it, lsn: noted.lsn } : it));
   const all = earlier.some(({ lsn }) => lsn >= noted.lsn) ? earlier : [...earlier, noted];
   const replayed = endsInPartialRecord(sql) ? sql.receivedLsn : sql.replayedLsn;
@@ -60,16 +60,16 @@ function leaderPosition({ cluster, nowMs }: Observation, sql: StandbyStatus, loo
 
 /** A silent stream means an idle primary only while etcd or the leader's failsafe requests show that this member is not cut off. */
 function informedAtMs({ cluster, grant, nowMs }: Observation, sql: StandbyStatus): number {
-  const hearsLeader = grant.kind === 'given' && grant.untilMs > nowMs && isStreaming(sql);
+  const hearsLeader = grant.kind === 'given' && grant.untilMs > nowMs && isReceiverStreaming(sql);
   return cluster.kind === 'seen' || hearsLeader ? nowMs : nowMs - silenceMs(sql);
 }
 
-function isStreaming({ receiver }: StandbyStatus): boolean {
+function isReceiverStreaming({ receiver }: StandbyStatus): boolean {
   return receiver?.status === 'streaming';
 }
 
 function silenceMs(sql: StandbyStatus): number {
-  return (isStreaming(sql) ? sql.receiver?.lastMessageAgeMs : undefined) ?? Infinity;
+  return (isReceiverStreaming(sql) ? sql.receiver?.lastMessageAgeMs : undefined) ?? Infinity;
 }
 
 /** Between commits, the primary flushes whole pages. The last record then cannot be replayed until more WAL follows. */

@@ -36,7 +36,8 @@ export function markMove({ input, snapshot }: SyncContext): SyncMove | undefined
   if (input.reload === 'pending') return { why: 'waiting for PostgreSQL to reload synchronous_standby_names' };
   if (input.reload === 'overdue')
     return { why: `setting synchronous_standby_names back to ${text}`, setNames: text, mark: null };
-  // I6: a process with the old setting could release a commit after the mark without waiting for the new standby.
+  // I6: the mark is a WAL position after which every commit waits as the new setting says. A process with the old
+  // setting could still release one without the new standby.
   const late = awaited(primary, snapshot.names);
   if (late !== undefined)
     return { why: `waiting for ${late} to load synchronous_standby_names = ${text}`, isUnread: true };

@@ -53,8 +53,8 @@ function admit(context: SyncContext, joining: readonly string[]): SyncMove {
   const { me, sync, holders } = snapshot;
   const mark = markMove(context);
   if (mark !== undefined) return mark;
-  // I6: a standby before the mark may lack commits that did not wait for it, and in /sync it could be elected without
-  // them.
+  // I6: the mark is the WAL position taken once the setting was in effect. A standby before it may lack commits that
+  // did not wait for it, and in /sync it could be elected without them.
   const passed = joining.filter((name) => holders?.has(name) === true);
   if (passed.length === 0) return { why: `waiting for ${joining.join(', ')} to catch up` };
   const voters = [...sync.voters, ...passed].toSorted();

@@ -74,6 +74,8 @@ function firstSteps(context: SyncContext, ops: readonly QuorumOp[]): Steps {
     const setting = settingMove(context, { names, count: op.count }, formatAnyOf(names, op.count));
     const written = isSameSync(sync, context.snapshot.sync) ? {} : { writeSync: sync };
     if (setting.wait !== undefined) return { ...written, wait: setting.wait };
+    // I6: the setting changes only if it is safe with the /sync that is written before it. Otherwise commits could
+    // bypass a whole quorum.
     const isSafe = mayWaitFor(op.count, names, sync, context.snapshot.me);
     if (setting.now !== undefined && isSafe) return { ...written, ...setting.now };
     return written;

@@ -43,7 +43,7 @@ export const isStrictlyWithin = (a: ReadonlySet<string>, b: ReadonlySet<string>)
 export type OverlapState = Pick<QuorumState, 'me' | 'leader' | 'quorum' | 'voters' | 'count' | 'names'>;
 
 /**
- * The overlap invariant: any `count` of the names and any `quorum + 1` of the voters, each with their leader, share a
+ * The overlap that upholds I6: any `count` of the names and any `quorum + 1` of the voters, each with their leader, share a
  * member.
  */
 export function hasOverlap({ me, leader, quorum, voters, count, names }: OverlapState): boolean {

@@ -61,8 +61,8 @@ export function leastQuorum(voters: readonly string[], snapshot: SyncSnapshot): 
 export function mayWaitFor(count: number, names: readonly string[], sync: SyncState, me: string): boolean {
   const electors = new Set([...sync.voters, sync.leader ?? me]);
   electors.delete(me);
-  // I6: any `count` standbys that confirm a commit must overlap any `quorum + 1` that vote. With more members than
-  // this, the two groups could be disjoint, and the winner could lack the commit.
+  // I6: any `count` standbys that confirm a commit must overlap any `quorum + 1` that vote. With more than `quorum +
+  // count` members in all, the two groups could be disjoint, and the winner could lack the commit.
   return electors.size === 0 || sizeOfBoth(electors, names) <= sync.quorum + count;
 }
 

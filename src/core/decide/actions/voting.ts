@@ -3,7 +3,7 @@ import type { Step } from '../../model/plan.ts';
 import type { Context } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
 import { type Ruling, startJob } from '../context/ruling.ts';
-import { canWin } from '../questions/election/may-win.ts';
+import { isSyncCandidate } from '../questions/election/may-win.ts';
 import { mayStream } from '../questions/election/own-vote.ts';
 import { suspected } from '../questions/election/suspicion.ts';
 import { whyNotMe } from '../questions/election/why-not-me.ts';
@@ -15,7 +15,7 @@ import { initialSyncNames, leaderSettings, settingsWith } from './settings.ts';
  */
 export function cutOffForElection(ctx: Context, joining: readonly string[] = []): Step {
   const settings = {
-    ...settingsWith(ctx, canWin(ctx) ? initialSyncNames(ctx, joining) : undefined),
+    ...settingsWith(ctx, isSyncCandidate(ctx) ? initialSyncNames(ctx, joining) : undefined),
     ...leaderSettings(ctx),
   };
   return startJob(ctx, { kind: 'cutOff', settings }, LIMITS.cutOffMs);

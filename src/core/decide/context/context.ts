@@ -112,6 +112,8 @@ export function makeContext(obs: Observation, mem: Memory): Context {
   const config = effectiveConfig(shared, obs.self.overrides);
   const settings = withCarriedSlots(config, followedRecord(view));
   const scene = { me: obs.self.name, topology, settings, isStandbyCluster: isStandbyCluster(config.raw) };
+  // I4: the lease counts only until its deadline. Otherwise the rules would keep or start a primary that another member
+  // may replace.
   const held = obs.lease.kind === 'held' && obs.nowMs < obs.lease.deadlineMs ? obs.lease : undefined;
   return {
     obs,

@@ -30,7 +30,7 @@ function roleNow(postgres: LocalPostgres, mem: Memory): RoleSeen {
   return state === 'shut down' && postgres.data.standbySignal ? 'replica' : 'primary';
 }
 
-function streams({ sql }: LocalPostgres): boolean {
+function isReceiverStreaming({ sql }: LocalPostgres): boolean {
   return sql.kind === 'seen' && sql.value.kind === 'standby' && sql.value.receiver?.status === 'streaming';
 }
 
@@ -80,7 +80,7 @@ function noteServer(mem: Memory, obs: Observation): Memory {
     unprovenClones: follows(obs) ? 0 : mem.unprovenClones,
     received: noteReceived(mem, obs),
     connectingSinceMs: connectingSince(mem, obs),
-    hasStreamed: mem.hasStreamed || streams(postgres),
+    hasStreamed: mem.hasStreamed || isReceiverStreaming(postgres),
     syncMark: gone ? undefined : mem.syncMark,
     appliedConfig: mayLackSettings(mem, obs) ? undefined : mem.appliedConfig,
   });

@@ -68,15 +68,15 @@ export const RULES: readonly Rule[] = [
 
   // A primary in maintenance mode, one that no agent has managed yet, or one just initialized is not fenced.
   rule('Y10', 'write the maintenance marker and disarm the guard', paused.disarmGuard),
-  rule('Y15', 'shut down the agent and leave PostgreSQL running', paused.exitAgent),
-  rule('Y20', "report another cluster's data and release the leader lock", paused.reportForeignData),
-  rule('Y25', 'let a promotion or a start finish', paused.awaitJob),
-  rule('Y28', 'report the outcome of a restart without the leader lock', paused.reportRestart),
-  rule('Y30', 'disarm the guard of the previous agent', paused.disarmPreviousGuard),
+  rule('Y15', 'maintenance mode: shut down the agent and leave PostgreSQL running', paused.exitAgent),
+  rule('Y20', "maintenance mode: report another cluster's data and release the leader lock", paused.reportForeignData),
+  rule('Y25', 'maintenance mode: let a promotion or a start finish', paused.awaitJob),
+  rule('Y28', 'maintenance mode: report the outcome of a restart without the leader lock', paused.reportRestart),
+  rule('Y30', 'maintenance mode: disarm the guard of the previous agent', paused.disarmPreviousGuard),
   rule('Y35', 'write the maintenance marker for an unguarded primary', paused.writeMarker),
-  rule('Y40', 'resume the lease of the previous agent', paused.resumeLease),
-  rule('Y45', 'acquire the free leader lock for a running primary', paused.acquireLock),
-  rule('Y50', 'continue as primary without the leader lock', paused.stayPrimary),
+  rule('Y40', 'maintenance mode: resume the lease of the previous agent', paused.resumeLease),
+  rule('Y45', 'maintenance mode: acquire the free leader lock for a running primary', paused.acquireLock),
+  rule('Y50', 'maintenance mode: continue as primary without the leader lock', paused.stayPrimary),
   rule('F04', 'refuse to take over a running server that does not fit this cluster', runningServer.refuseServer),
   rule('F05', 'wait before taking over a running server', runningServer.waitBeforeTakeover),
   rule('F06', 'take over a running primary and acquire the first leader lock', runningServer.takeOverPrimary),
@@ -103,6 +103,7 @@ export const RULES: readonly Rule[] = [
 
   // The primary is unfit to lead.
   rule('H20', 'kill an unfit primary when a healthier member can take over', health.killUnfit),
+  // This continues a kill that one of the next two rules began.
   rule('H20', 'repeat the kill of a primary whose WAL reaches no standby', health.repeatKill),
   rule('H20', 'kill a primary whose pg_hba.conf refuses all standbys', health.killAfterLockout),
   rule('H20', 'kill a primary whose network link loses WAL', health.killBehindBrokenLink),
@@ -147,6 +148,7 @@ export const RULES: readonly Rule[] = [
   rule('K10', 'keep the data of a standby that is ahead of its primary', lostWal.keepAhead),
   rule('K20', 'release the leader lock of a primary that lost WAL', lostWal.releaseLock),
   rule('K30', 'reinitialize a member that lost WAL or files', lostWal.replaceData),
+  // K40, K50 and K60 all ask which job the rules after K60 would start, so that they do not ask each other.
   rule('K40', 'do not start a member that lost WAL or files', tryingRulesAfter('K60', lostWal.stayDown)),
 
   // Then look for it: read a crashed primary's WAL, and compare its end with the standbys' positions.
@@ -156,12 +158,12 @@ export const RULES: readonly Rule[] = [
 
   // Conditions that block all other work: a refused login, maintenance mode, no etcd, another cluster's data.
   rule('G05', "exit when PostgreSQL refuses the agent's login", identity.exitOnRefusedLogin),
-  rule('Y55', 'do nothing while etcd is unreachable', paused.waitForEtcd),
+  rule('Y55', 'maintenance mode: do nothing while etcd is unreachable', paused.waitForEtcd),
   rule('Y60', 'record maintenance mode in the state directory', paused.notePause),
-  rule('Y65', 'release the leader lock of a stopped primary', paused.releaseStopped),
-  rule('Y70', 'release the leader lock of a primary that was demoted by hand', paused.releaseDemoted),
-  rule('Y75', 'do not start or bootstrap PostgreSQL', paused.leaveDown),
-  rule('Y80', 'hold no election without a requested candidate', paused.holdNoElection),
+  rule('Y65', 'maintenance mode: release the leader lock of a stopped primary', paused.releaseStopped),
+  rule('Y70', 'maintenance mode: release the leader lock of a primary that was demoted by hand', paused.releaseDemoted),
+  rule('Y75', 'maintenance mode: do not start or bootstrap PostgreSQL', paused.leaveDown),
+  rule('Y80', 'maintenance mode: hold no election without a requested candidate', paused.holdNoElection),
   rule('U10', 'continue as primary while etcd is unreachable', noEtcd.stayPrimary),
   rule('U15', 'restart a primary under its lease while etcd is unreachable', noEtcd.restartPrimary),
   rule('U20', 'start read-only while etcd is unreachable', noEtcd.startReadOnly),
@@ -170,6 +172,7 @@ export const RULES: readonly Rule[] = [
   rule('Y95', 'remove the record of maintenance mode', resume.forgetPause),
   rule('G10', 'refuse data that belongs to another cluster', identity.refuseForeignData),
   rule('G20', 'write the system identifier to etcd', identity.writeSystemId),
+  rule('G20', 'release the cluster name if the first start has failed', identity.releaseName),
   rule('G30', 'write the configuration to etcd', identity.writeConfig),
   rule('G40', 'keep the replication slots of a server that was taken over', existingSlots.keepExistingSlots),
   rule('M10', 'move aside unrecognized data when an operator requests a reinit', heal.setAsideForeign),
@@ -228,8 +231,8 @@ export const RULES: readonly Rule[] = [
   rule('T50', 'restart PostgreSQL on request', restart.restartNow),
   rule('T60', 'restart PostgreSQL as scheduled', restart.restartWhenDue),
   rule('T65', 'restart a server that has lost its shared memory', restart.restartFailing),
-  rule('T65', 'restart a standby without shared memory for the election', blockedElection.stopIfMemoryLost),
-  rule('T65', 'restart a standby with a full lock table for the election', blockedElection.stopIfLockTableFull),
+  rule('T65', 'stop a standby that has lost its shared memory, so that it can vote after a start', blockedElection.stopIfMemoryLost),
+  rule('T65', 'stop a standby whose lock table is full, so that it can vote after a start', blockedElection.stopIfLockTableFull),
   rule('T67', 'stop or start background writers around a rebuild of the indexes', restart.restartForGate),
   rule('T70', 'release the leader lock after a failed restart', restart.releaseAfterFailure),
 
@@ -318,7 +321,7 @@ export const RULES: readonly Rule[] = [
   rule('V60', 'leave the leader lock to the requested candidate', standAside.yieldToCandidate),
   rule('V60', 'leave the leader lock to another member after a switchover', standAside.yieldAfterSwitchover),
   rule('V62', 'stay a replica: WAL is known to be missing', doubt.stayReplica),
-  // If a manual failover names this member, V65 acquires the lock after a wait.
+  rule('V65', 'acquire the leader lock from outside /sync in a manual failover', standAside.acquireAsOutsider),
   rule('V65', 'leave the leader lock to the synchronous members', standAside.yieldToSyncSet),
   rule('V70', 'stay a replica: lag exceeds maximum_lag_on_failover', standAside.yieldIfLagging),
   rule('V72', 'stay a replica: the timeline is outdated', standAside.yieldIfOnOldTimeline),

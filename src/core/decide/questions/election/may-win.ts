@@ -8,13 +8,13 @@ import { type Context, memberOf } from '../../context/context.ts';
 import { LIMITS, RELOADS_UPSTREAM } from '../../context/limits.ts';
 import { unfitOf } from '../server/unfit.ts';
 
-export function canWin({ view, me, paused }: Context): boolean {
+export function isSyncCandidate({ view, me, paused }: Context): boolean {
   return view !== undefined && !paused && containsName(syncSetOf(view), me);
 }
 
 /** Whether this member's own vote is enough to elect it. */
 function canWinAlone(ctx: Context): boolean {
-  return canWin(ctx) && ctx.view?.sync.value.quorum === 0;
+  return isSyncCandidate(ctx) && ctx.view?.sync.value.quorum === 0;
 }
 
 /** Whether the leader's PostgreSQL has crashed, and rule D12 will release the lock to this member. */

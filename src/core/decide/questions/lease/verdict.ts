@@ -71,7 +71,7 @@ function whileStandby(ctx: Context, takenMs: number): LeaseVerdict {
 
 function judge(ctx: Context): LeaseVerdict {
   if (ctx.obs.lease.kind !== 'held') return withhold('no lease is held');
-  // In maintenance mode the lease only identifies the leader and fences nothing.
+  // I9: in maintenance mode the lease only identifies the leader, so the server's state must not end it.
   if (ctx.paused) return RENEW;
   const unfit = unfitWithhold(ctx, ctx.obs.lease.term);
   if (unfit !== undefined) return unfit;

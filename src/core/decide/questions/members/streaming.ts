@@ -17,7 +17,7 @@ export function streamsWithoutRepair({ data }: Member): boolean {
 }
 
 /** Includes a standby that rejects its agent, whose stream is known only from its processes. */
-export function streamsEvenIfUnqueried({ replicationState, kornak }: MemberData): boolean {
+export function reportsStreamOrReceiver({ replicationState, kornak }: MemberData): boolean {
   return replicationState === 'streaming' || kornak?.receivesWal === true;
 }
 
@@ -25,6 +25,6 @@ export function streamsEvenIfUnqueried({ replicationState, kornak }: MemberData)
 export function mayBeStreaming(data: MemberData): boolean {
   return (
     data.kornak?.receivesWal ??
-    (streamsEvenIfUnqueried(data) || (data.state === 'running' && data.timeline === undefined))
+    (reportsStreamOrReceiver(data) || (data.state === 'running' && data.timeline === undefined))
   );
 }

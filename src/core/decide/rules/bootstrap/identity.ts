@@ -55,14 +55,19 @@ function isNewCopy({ config, obs }: Context): boolean {
   return config.standbyCluster !== undefined && obs.postgres.postmaster === undefined;
 }
 
-/** Writes a missing system identifier to etcd. The leader does this, or any member with data if there is no leader. */
-function reportIdentity(ctx: Context): Ruling | undefined {
+function hasFirstStartFailed(ctx: Context): boolean {
+  const { lastError, sql } = ctx.obs.postgres;
+  return lastError !== undefined && sql.kind !== 'seen' && isUnusedName(ctx);
+}
+
+/** Rule G20. Writes a missing system identifier to etcd. The leader does this, or any member with data if there is no leader. */
+export function writeSystemId(ctx: Context): Ruling | undefined {
   const mine = localSystemId(ctx);
   if (ctx.view === undefined || mine === undefined || isSystemId(ctx.view.initialize.value)) return undefined;
   const isBootstrapping = ctx.view.initialize.value === '';
   const isFree = !isBootstrapping || (hasOutgrownBootstrap(ctx) && !isNewCopy(ctx));
   const mayReport = ctx.held !== undefined || (ctx.leader === undefined && isFree);
-  if (!mayReport) return undefined;
+  if (!mayReport || hasFirstStartFailed(ctx)) return undefined;
   return {
     why: 'writing the system identifier to /initialize',
     steps: [{ kind: 'setInitialize', systemId: mine, revision: ctx.view.initialize.revision }],
@@ -70,19 +75,12 @@ function reportIdentity(ctx: Context): Ruling | undefined {
   };
 }
 
-/** Rule G20. */
-export function writeSystemId(ctx: Context): Ruling | undefined {
-  const { lastError, postmaster, sql } = ctx.obs.postgres;
-  if (lastError === undefined || sql.kind === 'seen' || !isUnusedName(ctx)) return reportIdentity(ctx);
-  // A start that only ran out of time may still succeed.
-  const steps = postmaster === undefined ? withdrawal(ctx) : [];
+/** Rule G20. A start that only ran out of time may still succeed, so the server must be gone. */
+export function releaseName(ctx: Context): Ruling | undefined {
+  const steps = hasFirstStartFailed(ctx) && ctx.obs.postgres.postmaster === undefined ? withdrawal(ctx) : [];
   if (steps.length === 0) return undefined;
-  return {
-    why: 'PostgreSQL failed to start; releasing the cluster name in etcd',
-    level: 'ERROR',
-    steps,
-    wakeInMs: LIMITS.paceMs,
-  };
+  const why = 'PostgreSQL failed to start; releasing the cluster name in etcd';
+  return { why, level: 'ERROR', steps, wakeInMs: LIMITS.paceMs };
 }
 
 /** Rule G30. */

@@ -51,8 +51,8 @@ export function requireListing(ctx: Context): Ruling | undefined {
   // Only this member itself could be leading in failsafe mode.
   if (ctx.view.term.value?.name === ctx.me && wasKornakTerm(ctx)) return undefined;
   if (ctx.view.nonsense.some(({ key }) => key.endsWith('/failsafe'))) return unreadableMap(ctx, ctx.view);
-  // I1: only the listed members gave grants, so nothing else keeps this one from taking over while the leader
-  // acknowledges writes.
+  // I1: only the listed members gave grants. With asynchronous replication, this one could otherwise take over while
+  // the leader acknowledges writes.
   const listed = failsafeListed(ctx);
   if (listed === undefined || listed.has(ctx.me)) return undefined;
   return { why: unlistedText([...listed]), wakeInMs: LIMITS.primaryQuietMs };

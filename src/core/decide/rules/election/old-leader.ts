@@ -97,8 +97,8 @@ function votesDecide(ctx: Context, view: ClusterView): boolean {
 export function awaitLeaseExpiry(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || votesDecide(ctx, it.view)) return undefined;
-  // I1: where no votes stop the old primary, only its deadline does. After an earlier takeover, both primaries would
-  // acknowledge writes.
+  // I1: where no votes stop the old primary, only its deadline does. If this member took over before that, both
+  // primaries could acknowledge writes.
   const leftMs = deadlineAheadMs(ctx, it);
   if (leftMs <= 0) return undefined;
   return {
@@ -141,8 +141,6 @@ export function awaitLastLeader(ctx: Context): Ruling | undefined {
   const last = it.view.term.value?.name;
   const leftMs = lastLeaderWaitMs(ctx, it.view) - it.waitedMs;
   if (last === undefined || last === ctx.me || leftMs <= 0) return undefined;
-  // I3: without this wait, the first member to return would lead, and the WAL that only the last leader has would be
-  // discarded.
   if (!isWorthAwaiting(ctx, it, last)) return undefined;
   const votes = currentVotes(it.view).filter((vote) => vote.name !== last);
   const behind = [positionOf(it.standby), ...votes.map((vote) => vote.position)]

@@ -102,29 +102,38 @@ export function yieldAfterSwitchover(ctx: Context): Ruling | undefined {
   return { why, level: 'DEBUG', wakeInMs: LIMITS.paceMs };
 }
 
-/**
- * Rule V65. A member outside /sync may lack acknowledged commits. It leads only if an operator names it and no synchronous member
- * takes over.
- */
-export function yieldToSyncSet(ctx: Context): Ruling | undefined {
+/** The election, if replication is synchronous and this member is not in the sync set. */
+function asOutsider(ctx: Context): Vacant | undefined {
   const it = vacant(ctx);
   const syncSet = it === undefined ? [] : syncSetOf(it.view);
+  return syncSet.length === 0 || containsName(syncSet, ctx.me) ? undefined : it;
+}
+
+function isManualCandidate(ctx: Context, { view }: Vacant): boolean {
+  return isNamed(ctx, view) && view.failover.value?.leader === undefined;
+}
+
+/** Rule V65. An operator has accepted the loss of commits, and no synchronous member has taken over in time. */
+export function acquireAsOutsider(ctx: Context): Ruling | undefined {
+  const it = asOutsider(ctx);
+  if (it === undefined || !isManualCandidate(ctx, it) || it.waitedMs < LIMITS.outsiderWaitMs) return undefined;
+  const counted = currentVotes(it.view).filter((vote) => vote.name === ctx.me);
+  const why = `manual failover; commits that exist only on ${syncSetOf(it.view).join(', ')} are lost`;
+  return acquireAsWinner(ctx, it, { counted, why });
+}
+
+/** Rule V65. */
+export function yieldToSyncSet(ctx: Context): Ruling | undefined {
   // I2: commits wait only for members of the sync set, so any other member could lose some by taking over.
-  if (it === undefined || syncSet.length === 0 || containsName(syncSet, ctx.me)) return undefined;
-  const why = `not acquiring the leader lock: this member is not one of the synchronous members (${syncSet.join(', ')})`;
-  const isOrdered = isNamed(ctx, it.view) && it.view.failover.value?.leader === undefined;
-  if (!isOrdered) return { why, wakeInMs: LIMITS.primaryQuietMs };
-  const leftMs = LIMITS.outsiderWaitMs - it.waitedMs;
-  if (leftMs > 0)
-    return {
-      why: `${why}; the manual failover proceeds in ${Math.ceil(leftMs / 1000)} s unless one of them takes over`,
-      wakeInMs: LIMITS.primaryQuietMs,
-    };
-  const mine = currentVotes(it.view).filter((vote) => vote.name === ctx.me);
-  return acquireAsWinner(ctx, it, {
-    counted: mine,
-    why: `manual failover; commits that exist only on ${syncSet.join(', ')} are lost`,
-  });
+  const it = asOutsider(ctx);
+  if (it === undefined) return undefined;
+  const why = `not acquiring the leader lock: this member is not one of the synchronous members (${syncSetOf(it.view).join(', ')})`;
+  if (!isManualCandidate(ctx, it)) return { why, wakeInMs: LIMITS.primaryQuietMs };
+  const leftS = Math.ceil((LIMITS.outsiderWaitMs - it.waitedMs) / 1000);
+  return {
+    why: `${why}; the manual failover proceeds in ${leftS} s unless one of them takes over`,
+    wakeInMs: LIMITS.primaryQuietMs,
+  };
 }
 
 /** Rule V70. */

@@ -13,8 +13,8 @@ import { vacant, type Vacant } from '../../questions/election/vacant.ts';
 export function keepGrant(ctx: Context): Ruling | undefined {
   if (ctx.view === undefined || ctx.leader !== undefined || ctx.held !== undefined || ctx.standby === undefined)
     return undefined;
-  // I1: the leader may have extended its deadline on this grant. It would acknowledge writes beside a successor that
-  // was elected now.
+  // I1: the leader may have extended its deadline on this grant. It could acknowledge asynchronous commits beside a
+  // successor that was elected now.
   const leftMs = boundMs(ctx);
   const { grant } = ctx.obs;
   if (leftMs === 0 || (grant.kind === 'unread' && areOldGrantsVoid(ctx))) return undefined;

@@ -71,7 +71,7 @@ export function stopReceiver(ctx: Context): Ruling | undefined {
   };
 }
 
-/** A previous agent already promoted the server in this term. A second promotion would use a timeline that is not reserved. */
+/** A previous agent already promoted the server in this term. */
 function isClaimUsed(ctx: Context): boolean {
   const timeline = claimedTimeline(ctx);
   return timeline !== undefined && ctx.standby !== undefined && ctx.standby.timeline >= timeline;
@@ -81,7 +81,7 @@ function isClaimUsed(ctx: Context): boolean {
 export function giveUpPromotion(ctx: Context): Ruling | undefined {
   const it = toPromote(ctx);
   if (it === undefined) return undefined;
-  // I5: the next timeline number is not reserved, so another member could use it for a different history.
+  // I5: a second promotion would use a timeline number that is not reserved, which another member could use too.
   if (isClaimUsed(ctx)) {
     const why = 'the timeline reserved with the leader lock is already in use; releasing the lock to start a new term';
     return { why, steps: [releaseStep(ctx, it.held.term, undefined)], wakeInMs: LIMITS.paceMs };

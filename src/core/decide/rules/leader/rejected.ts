@@ -11,7 +11,7 @@ import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import type { Ruling } from '../../context/ruling.ts';
 import { replayOfVoters } from '../../questions/leader/missed-voters.ts';
-import { streamsEvenIfUnqueried } from '../../questions/members/streaming.ts';
+import { reportsStreamOrReceiver } from '../../questions/members/streaming.ts';
 import { runningOthers } from '../../questions/members/sync-standbys.ts';
 import { changeEvent } from '../../tasks/sync-task.ts';
 
@@ -47,7 +47,9 @@ function hasCaughtUp({ mem, view }: Context, name: string, { xlogLocation }: Mem
 
 function streamingSpares(ctx: Context): readonly string[] {
   return runningOthers(ctx)
-    .filter(({ name, data }) => streamsEvenIfUnqueried(data) && (whomToFollow(ctx.topology, name) ?? ctx.me) === ctx.me)
+    .filter(
+      ({ name, data }) => reportsStreamOrReceiver(data) && (whomToFollow(ctx.topology, name) ?? ctx.me) === ctx.me,
+    )
     .filter(({ name, data }) => ctx.config.synchronousModeStrict || hasCaughtUp(ctx, name, data))
     .map(({ name }) => name);
 }

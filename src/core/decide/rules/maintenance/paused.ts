@@ -237,6 +237,7 @@ function parallelNotice(ctx: Context, leader: string, problem: Problem): Pick<Ru
 /** Rule Y50. */
 export function stayPrimary(ctx: Context): Ruling | undefined {
   const { lease, guard } = ctx.obs;
+  // I9: without this rule, F30 would kill a primary that has no lease in maintenance mode.
   if (!ctx.paused || !ctx.mayWrite || lease.kind === 'lost' || guard.kind === 'armed' || isStillLeader(ctx))
     return undefined;
   if (ctx.view === undefined) return idle('etcd is unreachable; continuing to run as primary');
@@ -313,7 +314,8 @@ export function leaveDown(ctx: Context): Ruling | undefined {
 
 /** Rule Y80. */
 export function holdNoElection(ctx: Context): Ruling | undefined {
-  // I9: an operator may have stopped the primary on purpose. Without this rule, the standbys would start an election.
+  // I9: an operator may have stopped the primary on purpose. Without this rule, the standbys would stop their WAL
+  // receivers and vote. V46 prevents the promotion.
   if (!ctx.paused || ctx.standby === undefined || ctx.leader !== undefined || ctx.held !== undefined) return undefined;
   if (ctx.view !== undefined && namedInPause(ctx.view) !== undefined) return undefined;
   return idle('the cluster has no leader; a replica is promoted only by a manual failover');

@@ -224,7 +224,8 @@ export function restartForGate(ctx: Context): Ruling | undefined {
   const step = obs.postgres.fitness?.gate;
   if (step === undefined || step === 'check' || (ctx.primary ?? ctx.standby) === undefined) return undefined;
   if (mem.gateRestart?.step === step && nowMs - mem.gateRestart.atMs < LIMITS.holdOffMaxMs) return undefined;
-  // I12: without the restart after the rebuild, the subscriptions would stay stopped.
+  // I12: without these restarts, subscriptions would write to indexes that are not rebuilt yet, or stay stopped after
+  // the rebuild.
   const ruling = beginUnasked(ctx);
   if (ruling?.memory?.restart === undefined) return ruling;
   const text = GATE_RESTARTS[step];

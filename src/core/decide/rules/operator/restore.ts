@@ -32,6 +32,7 @@ function causeOf({ member, kind }: RestoreRun): string {
 /** Rule Q10. Replicas stop after the leader, so that they receive all of its WAL in case the restore is undone. */
 export function stopServer(ctx: Context): Ruling | undefined {
   const run = stoppingFor(ctx);
+  // I10: a primary that kept running would accept writes that the operation then discards.
   if (run === undefined || ctx.obs.postgres.postmaster === undefined) return undefined;
   if (ctx.leader !== undefined && ctx.leader.name !== ctx.me) return undefined;
   // A replica can only be upgraded if it has replayed all WAL, so the upgrade says when it stops.

@@ -1,4 +1,4 @@
-// Decides the leader's side of a switchover. In time, S30 and S35 check the request, before-stop.ts prepares, and S40
+// Decides the leader's side of a switchover. First S30 and S35 check the request, before-stop.ts prepares, and S40
 // stops PostgreSQL. S07 to S20 then hand over or abort. They rank higher, so that a switchover that has begun ends
 // first.
 import { HA_ERRORS } from '../../../../errors/ha.ts';
@@ -218,8 +218,8 @@ export function handOver(ctx: Context): Ruling | undefined {
   const { candidate, shutdownLsn } = it.switchover;
   const received = receivedBy(ctx, it.switchover);
   if (it.switchover.releasedMs !== undefined) return releaseAgain(ctx, it);
-  // I3: a requested candidate is exempt from maximum_lag_on_failover, so without this check nothing would limit what it
-  // lacks.
+  // I3: the election exempts a requested candidate from maximum_lag_on_failover, so the lock is released only once that
+  // member has all WAL.
   if (received === undefined || shutdownLsn === undefined || awaitsStandbys(ctx, it.switchover)) return undefined;
   return {
     why: `${candidate} has received the shutdown checkpoint at ${lsnToText(shutdownLsn)}; releasing the leader lock`,

@@ -30,7 +30,7 @@ import { recordedHere, type RepairSource, repairSource, suspicionOf } from '../.
 type Repair =
   | { readonly kind: 'wait'; readonly why: string }
   | {
-      readonly kind: 'giveUp';
+      readonly kind: 'repair';
       readonly control: ControlData;
       readonly why: string;
       readonly cause: DivergenceCause;
@@ -56,7 +56,7 @@ function pendingRepair(ctx: Context): Repair | undefined {
     const { cause, why } = mem.reclone;
     if (!source.serves) return { kind: 'wait', why: `${why}; waiting for ${source.name} to accept connections` };
     const replacesAll = cause !== 'refused';
-    return { kind: 'giveUp', control, why, cause: cause === 'reinitialize' ? cause : 'reclone', replacesAll };
+    return { kind: 'repair', control, why, cause: cause === 'reinitialize' ? cause : 'reclone', replacesAll };
   }
   return divergedFrom(ctx, control, source);
 }
@@ -69,7 +69,7 @@ function divergedFrom(ctx: Context, control: ControlData, source: RepairSource):
   const suspicion = suspicionOf(ctx, source, local);
   if (suspicion.kind === 'none') return undefined;
   if (suspicion.kind === 'wait') return suspicion;
-  return { kind: 'giveUp', control, why: suspicion.why, cause: 'rewind', replacesAll: false };
+  return { kind: 'repair', control, why: suspicion.why, cause: 'rewind', replacesAll: false };
 }
 
 /** Rule D53. */
@@ -93,7 +93,7 @@ function giveUpSync(ctx: Context, term: number, because: string): Ruling | undef
 export function leaveSync(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
   // I7: while /sync lists this member, its data may be the only other copy of an acknowledged commit.
-  if (it?.kind !== 'giveUp' || !isVoter(ctx)) return undefined;
+  if (it?.kind !== 'repair' || !isVoter(ctx)) return undefined;
   if (ctx.held !== undefined) return giveUpSync(ctx, ctx.held.term, it.why);
   return leaveSyncForRepair(ctx, it.why);
 }
@@ -109,7 +109,7 @@ function hasMissedWal({ view, mem }: Context, control: ControlData): boolean {
 /** Rule D55. Records the data that would be discarded, before any repair touches it. */
 export function recordDivergence(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
-  if (it?.kind !== 'giveUp') return undefined;
+  if (it?.kind !== 'repair') return undefined;
   const recorded = recordedHere(ctx);
   const isDue = recorded?.isHeld === true && ctx.nowMs - recorded.atMs >= LIMITS.heldLookMs;
   if (recorded !== undefined && !isDue) return undefined;
@@ -142,7 +142,7 @@ export function recordDivergence(ctx: Context): Ruling | undefined {
 export function holdDiverged(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
   const recorded = recordedHere(ctx);
-  if (it?.kind !== 'giveUp' || recorded?.isHeld !== true) return undefined;
+  if (it?.kind !== 'repair' || recorded?.isHeld !== true) return undefined;
   const problem = REPLICATION_ERRORS[recorded.isProtected === true ? 'divergenceProtected' : 'divergenceHeld']({
     reason: it.why,
     member: ctx.me,
@@ -214,7 +214,7 @@ export function rewindOrClone(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
   const recorded = recordedHere(ctx);
   // I7: without the record that D55 makes, the diverged WAL would be discarded without a trace.
-  if (it?.kind !== 'giveUp' || recorded === undefined) return undefined;
+  if (it?.kind !== 'repair' || recorded === undefined) return undefined;
   if (it.replacesAll) return replaceData(ctx, it.why, recorded.id, disposalForReclone(ctx));
   const obstacle = obstacleToRewind(ctx, it.control);
   if (obstacle !== undefined) return withoutRewind(ctx, obstacle.problem, `${it.why}; ${obstacle.why}`, recorded.id);

@@ -88,7 +88,7 @@ export function killUnfit(ctx: Context): Ruling | undefined {
   const it = unfitLeader(ctx);
   if (it === undefined || it.unfit.canShutDown === true || ctx.obs.postgres.postmaster === undefined) return undefined;
   const { unfit, other, held } = it;
-  if (isReachable(unfit) && ctx.primary !== undefined && !hasAll(ctx, ctx.primary)) return undefined;
+  if (stillSendsWal(unfit) && ctx.primary !== undefined && !hasStandbyAllWal(ctx, ctx.primary)) return undefined;
   const isNew = ctx.mem.yielding?.term !== held.term;
   return {
     why: `killing PostgreSQL so that ${other} can take over: ${unfit.why}`,
@@ -146,11 +146,11 @@ export function killBehindBrokenLink(ctx: Context): Ruling | undefined {
 }
 
 /** The server still responds and sends its WAL, so there is time to wait for a standby to receive it. */
-function isReachable({ kind }: Unfit): boolean {
+function stillSendsWal({ kind }: Unfit): boolean {
   return kind === 'readOnly' || kind === 'failing';
 }
 
-function hasAll(ctx: Context, primary: PrimaryStatus): boolean {
+function hasStandbyAllWal(ctx: Context, primary: PrimaryStatus): boolean {
   const names = new Set(ctx.view?.members.map(({ name }) => name));
   return primary.senders.some(
     ({ name, flushLsn }) => names.has(name) && flushLsn !== undefined && flushLsn >= primary.flushLsn,

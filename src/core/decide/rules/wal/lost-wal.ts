@@ -82,8 +82,8 @@ export function replaceData(ctx: Context): Ruling | undefined {
   const problem = dataLoss(ctx);
   if (problem === undefined || mem.reclone !== undefined || paused) return undefined;
   if (leader === undefined || leader.name === me) return undefined;
-  // I11: a rewind would leave pages with changes that exist on no other member, so only a clone will do.
   const files = mem.walLoss === undefined && ({ isForLostFiles: true } as const);
+  // I11: a rewind would leave pages with changes that exist on no other member, so only a clone will do.
   const reclone = { cause: 'broken', why: problem.message, fromLeader: false, ...files } as const;
   return { ...asError(problem), memory: { reclone, recorded: undefined }, wakeInMs: 0 };
 }

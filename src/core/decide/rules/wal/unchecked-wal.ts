@@ -1,5 +1,5 @@
-// Decides whether a crashed primary hands over when its WAL cannot be checked. Such a check is no pass
-// (docs/adr/0039-check-wal-before-recovery.md).
+// Decides whether a crashed primary hands over when its WAL cannot be checked. A check that could not run does not
+// count as passed (docs/adr/0039-check-wal-before-recovery.md).
 import { probedPosition } from '../../../election/contenders.ts';
 import { containsName } from '../../../election/sync-set.ts';
 import { hasWalCheckFailed } from '../../../model/memory/wal.ts';
