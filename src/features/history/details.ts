@@ -14,6 +14,8 @@ const NAMES_KEPT = {
   idle: 3,
   connected: 2,
   logins: 1,
+  /** The part of `active` that was spent in pg_sleep. Kornak 0.10 lacks it. */
+  asleep: 3,
   /** The time of long pauses inside transactions, by `clientKey` and the last statement. */
   pauses: 1,
   /** The errors in PostgreSQL's log by kind. */

@@ -81,9 +81,10 @@ export class Server {
 
   hang(statement: Statement, sessions: number, wait: Wait): void {
     if (statement.user === this.lockedOut) return;
-    const [ms, { counts, events }] = [sessions * SLICE_MS, this.#now];
+    const [ms, { counts, events, asleep }] = [sessions * SLICE_MS, this.#now];
     this.#addSessions(statement, { Lock: 'Lock', Old: 'CPU', Sleep: 'Other' }[wait], ms);
     if (wait === 'Sleep') add(events, 'Timeout:PgSleep', ms);
+    if (wait === 'Sleep') add(asleep, `\t${applicationOf(statement.user)}`, ms);
     if (wait === 'Lock') for (const name of ['request_ms', 'blocked_ms']) add(counts, name, ms);
   }
 
@@ -113,7 +114,8 @@ export class Server {
 
   /** Ends the slice. `readPoolLog` is the router's reader. */
   record(at: number, readPoolLog: (line: string) => Readonly<Sums>): { slice: Slice; activity: ApplicationActivity } {
-    const { sampled, users, poolLog, refusals, messages, failures, waits, counts, errors, events, active } = this.#now;
+    const { sampled, users, poolLog, refusals, messages, failures, waits, counts, errors } = this.#now;
+    const { events, active, asleep } = this.#now;
     this.#now = emptySlice();
     for (const [line, count] of poolLog) for (const key of Object.keys(readPoolLog(line))) add(refusals, key, count);
     for (const count of Object.values(refusals)) add(errors, 'login', count);
@@ -126,7 +128,7 @@ export class Server {
     const work = { ...this.#callRates };
     for (const key of users) work[key] = Math.max(work[key] ?? 0, 1 / SLICE_S);
     for (const failure of failures) failure.isMixed = counted.has(failure.key);
-    const details = { counts, errors, events, active };
+    const details = { counts, errors, events, active, asleep };
     return {
       slice: {
         at,
@@ -206,6 +208,7 @@ function emptySlice() {
     waits: sums(),
     events: sums(),
     active: sums(),
+    asleep: sums(),
     errors: sums(),
     messages: sums(),
     refusals: sums(),

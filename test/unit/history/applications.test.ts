@@ -105,6 +105,23 @@ test.each<[string, Series, RegExp]>([
   expect(states([HOUR, BUSY], scan, [2 * DAY, BUSY], [5, {}, refusals])).toMatch(expected);
 });
 
+test('a lockout that looks like an earlier scan is still the clue of the silence', () => {
+  const steps: Step[] = [
+    [HOUR, BUSY],
+    [20, BUSY, { [NO_NAME]: 10 }],
+    [2 * HOUR, BUSY],
+    [3, {}, { [NO_NAME]: 10 }],
+  ];
+  const slices = steps.flatMap(([minutes, work, refusals = {}]) =>
+    Array.from({ length: 6 * minutes }, () => ({ work, refusals })),
+  );
+  const after = slices.reduce(
+    (all, it, n) => withObservation(all, { ...it, at: 10_000 * n, hasTrouble: false }),
+    NO_APPLICATIONS,
+  );
+  expect(silentApplications(after)).toMatchObject([{ refusal: NO_NAME }]);
+});
+
 test('the first refusals of a bad deploy do not excuse its lockout', () => {
   expect(states([HOUR, BUSY], [3, BUSY, { [NO_NAME]: 50 }], [5, {}, { [NO_NAME]: 50 }])).toMatch(/L$/);
 });

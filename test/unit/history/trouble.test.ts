@@ -1,7 +1,7 @@
 // When the leader's history says that applications fail or queue.
 import { expect, test } from 'vitest';
 import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
-import type { Counts } from '../../../src/features/history/details.ts';
+import type { Counts, Details } from '../../../src/features/history/details.ts';
 import type { Series } from '../../../src/features/history/model.ts';
 import { sum, total } from '../../../src/features/history/series.ts';
 import { SLICE_MS } from '../../../src/features/history/tiers.ts';
@@ -13,6 +13,7 @@ import { queryUsage, sliceOf, START } from '../../support/mock-history.ts';
 interface Load {
   readonly queries: readonly QueryUsage[];
   readonly counts?: Counts;
+  readonly clients?: Details;
   readonly errors?: Series;
   readonly refusals?: Series;
   readonly isReplica?: true;
@@ -60,7 +61,7 @@ class Cluster {
   /** One character for each slice: `!` is trouble, `.` is none, and `?` is undecided. */
   async run(
     slices: number,
-    { queries, counts, errors = {}, refusals = {}, isReplica, lacksCalls }: Load,
+    { queries, counts, clients, errors = {}, refusals = {}, isReplica, lacksCalls }: Load,
   ): Promise<string> {
     const calls = sum(queries.map((it) => it.calls));
     const usual = { calls, rollbacks: total(errors), transactions: calls + total(errors) + OWN_TRANSACTIONS };
@@ -69,6 +70,7 @@ class Cluster {
       client_ms: sum(queries.map(({ waits }) => total(waits))),
     };
     const details = {
+      ...clients,
       errors,
       counts: { ...usual, ...sessions, ...(!lacksCalls && { calls_ms: SLICE_MS }), ...counts },
     };
@@ -97,6 +99,12 @@ const uncounted = (transactions: number, requests: number): Load => ({
 test.each<[string, Load, Load, RegExp]>([
   ['timeouts behind a lock', CALM, TIMEOUTS, /^10 requests a second fail, and 10 requests wait/],
   ['the same on a cluster that was idle', IDLE, TIMEOUTS, /^10 requests a second fail/],
+  [
+    'reports that take a pool of five which was mostly in use',
+    { queries: shop(4_000, 3), counts: { client_ms: 36_000 } },
+    { queries: [running('report', 5)] },
+    /^5 requests wait/,
+  ],
   ['a cold cache', CALM, COLD, /^18 requests wait at a time, while 25% of the usual work gets done$/],
   ['a cold cache without pg_stat_statements', uncounted(1_000, 0.2), uncounted(300, 20), /^20 requests wait/],
   [
@@ -180,6 +188,15 @@ test.each<[string, Load, Load]>([
   ],
   ['the loss of pg_stat_statements', { queries: shop(400, 40) }, uncounted(1_260, 4.8)],
   ['workers that sleep between polls', CALM, { queries: shop(5), counts: { client_ms: 8e4 } }],
+  [
+    "workers that go to sleep while another user's report begins",
+    CALM,
+    {
+      queries: [...shop(5), running('report', 6)],
+      counts: { client_ms: 14e4 },
+      clients: { active: { '\tjob\tshop': 6e4, '\tshop\tshop': 8e4 }, asleep: { '\tshop\tshop': 8e4 } },
+    },
+  ],
   ['a quiet night', CALM, IDLE],
   ['ten times the traffic', CALM, { queries: shop(4_000, 8) }],
   [

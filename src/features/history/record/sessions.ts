@@ -160,8 +160,10 @@ function detailsOf(groups: readonly Group[], weightMs: number): Details {
   const paused = idle.filter(({ wait }) => wait === 'Paused');
   const requestMs = (some: readonly Group[]): number => sum(some.map(({ requests }) => requests)) * weightMs;
   const waiting = active.filter(({ event }) => event !== null);
+  const sleeping = active.filter(({ event }) => event === 'Timeout:PgSleep');
   return {
     active: timeBy(active, (group) => clientKey(group)),
+    asleep: timeBy(sleeping, (group) => clientKey(group)),
     idle: timeBy(idle, (group) => clientKey(group)),
     events: timeBy(waiting, ({ event }) => event ?? ''),
     logins: added(groups.filter(({ young }) => young > 0).map((group) => ({ [clientKey(group)]: group.young }))),

@@ -21,7 +21,7 @@ const APPLICATION = z.object({
   usual_by_reason: z.record(z.string(), z.number()).default({}),
   /** Those with its name, in the worst minutes of about the last day. */
   peak_refusals: z.number().default(0),
-  /** The highest of `usual_by_reason` without a name that did no harm, in about the last week. Scanners come back after days. */
+  /** The highest of `usual_by_reason` without a name that did no harm. It fades slowly, because scanners come back after days. */
   peak_nameless: z.record(z.string(), z.number()).default({}),
   /** Over about an hour: the share of its usual work that a slice lacks, and the share of the slices with next to none. */
   usual_dip: z.number().default(0),

@@ -35,7 +35,7 @@ const HARMLESS_DIP = 0.1;
 /** The probability below which a pause is no chance. */
 const OVERDUE = 1e-6;
 const FORGOTTEN_PER_S = 1e-4;
-const PEAK_MEMORY = 7 * DAY;
+const PEAK_MEMORY = 4 * DAY;
 const SLICE_S = SLICE_MS / 1_000;
 const NONE: Series = {};
 
@@ -52,12 +52,13 @@ export function lockoutOf(application: Application, all: Applications, seen: Obs
   const named = refusalsFor(key, seen.refusals, false);
   const refused = total(named) / SLICE_S;
   if (refused > FACTOR * peak && (hasStopped || explainsDip(application, seen, refused))) return named;
-  return hasStopped && (pause?.length ?? 0) >= STOPPED.pause ? suspectRefusals(application, all, seen) : NONE;
+  if (!hasStopped || (pause?.length ?? 0) < STOPPED.pause) return NONE;
+  return suspectRefusals(application, all, seen, application.peak_nameless);
 }
 
-/** Its unusual refusals, if it has stopped at an unusual time. */
-export function suspectRefusals(application: Application, all: Applications, seen: Observation): Series {
-  const { key, usual_by_reason: usualByReason, peak_nameless: peaks, pause, stops } = application;
+/** Its unusual refusals, if it has stopped at an unusual time. `peaks` are further rates that count as usual. */
+export function suspectRefusals(application: Application, all: Applications, seen: Observation, peaks = NONE): Series {
+  const { key, usual_by_reason: usualByReason, pause, stops } = application;
   if (!hasRefusals(seen) || key in seen.work || !isActive(application) || (pause && isHabit(pause, stops))) return NONE;
   // Only their timing connects refusals without a user to the stop. Later ones may be a scanner's.
   const needsName = pause !== undefined && beganWithoutRefusals(pause);

@@ -39,6 +39,8 @@ export interface Reading {
   readonly isPolling?: boolean;
   /** The busy sessions of the applications that have lost no work. */
   readonly bystanders: number;
+  /** Those of them that were in pg_sleep. */
+  readonly sleepingBystanders: number;
   /** By statement. */
   readonly calls: Series;
   /** Without the time in pg_sleep. */
@@ -91,7 +93,8 @@ export function readingOf(usage: Usage, nameOf = (key: string): string => key, c
     },
     errors: divided(errors, spanMs / 1_000),
     lockouts: divided(context.lockouts ?? {}, SLICE_MS / 1_000),
-    bystanders: bystandersMs(details, context) / ms,
+    bystanders: bystandersMs([details.active, details.idle], context) / ms,
+    sleepingBystanders: bystandersMs([details.asleep], context) / ms,
     hasCalls: counts.calls_ms !== undefined,
     calls: byName((query) => rate(query.calls, callsMs)),
     sessions: byName((query) => timeAwake({ ...query, ms: (query.ms * ms) / callsMs }, sleepMs(details)) / ms),
@@ -109,12 +112,14 @@ function sleepersMs({ waits, details = {} }: Usage): number {
 }
 
 /** Autovacuum has no user, and is no client. */
-function bystandersMs({ active = {}, idle = {} }: Details, { hasLostWork }: Context): number {
+function bystandersMs(byClient: readonly (Series | undefined)[], { hasLostWork }: Context): number {
   if (hasLostWork === undefined) return 0;
-  const times = [...Object.entries(active), ...Object.entries(idle)].map(([client, ms]) => {
-    const { application, user, database } = clientOf(client);
-    return user === '' || IS_OWN.test(application) || hasLostWork(detailKey(user, database)) ? 0 : ms;
-  });
+  const times = byClient
+    .flatMap((it) => Object.entries(it ?? {}))
+    .map(([client, ms]) => {
+      const { application, user, database } = clientOf(client);
+      return user === '' || IS_OWN.test(application) || hasLostWork(detailKey(user, database)) ? 0 : ms;
+    });
   return sum(times);
 }
 
@@ -134,6 +139,7 @@ export function meanReading(readings: readonly Reading[]): Reading {
     hasCalls: readings.some((it) => it.hasCalls),
     isPolling: readings.some((it) => it.isPolling),
     bystanders: sum(readings.map((it) => it.bystanders)) / readings.length,
+    sleepingBystanders: sum(readings.map((it) => it.sleepingBystanders)) / readings.length,
     calls: mean('calls'),
     sessions: mean('sessions'),
     errors: mean('errors'),

@@ -50,7 +50,7 @@ export function symptomIn(reading: Reading, usual: Usual, limits: Limits): Sympt
     isJobsQueue ? 0 : queuedRequests(reading, usual, limits),
     slowRequests(reading, usual, limits),
     isStalled ? stalledRequests(reading, usual, limits) : 0,
-    pace <= limits.jobPace ? addedClients(reading, usual) : 0,
+    pace <= limits.jobPace ? addedClients(reading, usual, pace) : 0,
   );
   const parts = [
     failed > 0 && `${roughText(failed)} requests a second fail`,
@@ -148,12 +148,15 @@ function stalledRequests(reading: Reading, usual: Usual, limits: Limits): number
 }
 
 /** When the regular work stops, the sessions that became busy at that time have probably taken its connections, whatever they run. */
-function addedClients(reading: Reading, usual: Usual): number {
-  const [{ figures, isPolling, bystanders }, { recent }, unit] = [reading, usual, workUnit(reading, usual)];
-  const regularCalls = sum(regularStatements(usual, reading).map((it) => it.recent_calls));
-  const expected = unit === 'calls' ? regularCalls : recent.transactions;
-  const pollers = isPolling === true ? Math.max(0, figures.sleepers - recent.sleepers) : 0;
-  return expected < COLLAPSE[unit] ? 0 : figures.clients - Math.max(bystanders, recent.clients + pollers);
+function addedClients(reading: Reading, usual: Usual, pace: number): number {
+  const [{ figures, isPolling }, { recent }, unit] = [reading, usual, workUnit(reading, usual)];
+  const regular = regularStatements(usual, reading);
+  const expected = unit === 'calls' ? sum(regular.map((it) => it.recent_calls)) : recent.transactions;
+  if (expected < COLLAPSE[unit]) return 0;
+  const freed = (1 - pace) * sum(regular.map((it) => it.recent_calls * ratio(it.sessions, it.calls)));
+  const pollers = (known: number): number => (isPolling === true ? Math.max(0, figures.sleepers - known) : 0);
+  const earlier = Math.max(0, recent.clients - freed) + pollers(recent.sleepers);
+  return figures.clients - Math.max(earlier, reading.bystanders + pollers(reading.sleepingBystanders));
 }
 
 /** Whether regular work gets done while sessions sleep. Workers that sleep while their queue is empty wake up to poll it. */
