@@ -7,6 +7,7 @@ const SERVER_TYPES = { 'read-write': 'primary', 'prefer-standby': 'preferSeconda
  * pgJDBC sends DateStyle=ISO, which PgBouncer compares with the server's "ISO, MDY". It corrects its copy only when the server reports a
  * change, and the server does that between round trips, so HikariCP's connectionInitSql cannot cause one. The other order lasts only
  * until the commit, so no other client gets it. DEFAULT is the database's order, whatever the previous client has left.
+ * HikariCP opens all connections on one thread, and has no time limit at this point, so a silent host would stop the pool from growing.
  */
 const POOLED_DRIVER = `
     // PgBouncer before 1.22 sets DateStyle before every transaction, until it has seen the value change.
@@ -14,9 +15,11 @@ const POOLED_DRIVER = `
         public Connection connect(String url, Properties properties) throws SQLException {
             var connection = super.connect(url, properties);
             try (var statement = connection.createStatement()) {
+                connection.setNetworkTimeout(Runnable::run, ${PAUSE_SECONDS * 1000});
                 statement.execute("BEGIN; SET DateStyle = 'ISO, DEFAULT'; SELECT set_config('DateStyle', "
                     + "CASE current_setting('DateStyle') WHEN 'ISO, DMY' THEN 'MDY' ELSE 'DMY' END, true)");
                 statement.execute("COMMIT");
+                connection.setNetworkTimeout(Runnable::run, 0);
             } catch (SQLException error) {
                 connection.close();
                 throw error;
