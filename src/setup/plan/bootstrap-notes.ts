@@ -6,11 +6,12 @@ import { leafPaths, mapAt, type Path, valueAt } from '../cluster-file/setting-pa
 import { PATHS } from '../render/layout.ts';
 import { type FileChange, type Stage, stepsOf } from './step.ts';
 
-/** `config` is the dynamic configuration once the plan is applied. */
-export function bootstrapNotes(stages: readonly Stage[], config: JsonRecord): readonly string[] {
+/** `config` is the dynamic configuration once the plan is applied, and `running` is the present one. */
+export function bootstrapNotes(stages: readonly Stage[], config: JsonRecord, running: JsonRecord): readonly string[] {
   const names = stepsOf(stages)
     .flatMap((step) => (step.kind === 'files' ? step.changes : []))
     .flatMap((change) => unappliedPaths(change, config))
+    .filter((path) => isDeepStrictEqual(valueAt(running, path), valueAt(config, path)))
     .map((path) => (path[1] === 'parameters' ? path.slice(2) : path).join('.'));
   if (names.length === 0) return [];
   return [

@@ -432,8 +432,9 @@ class Planner {
     this.#notes.push(...applicationNotes(stepsOf(this.#stages)));
     this.#notes.push(...siteNotes(this.#interim, this.#input.observation.cluster?.config));
     const config = configAfter({ stages: this.#stages }, this.#input);
-    this.#notes.push(...archiveNotes(this.#stages, config, this.#input.observation.cluster?.config));
-    if (this.#input.observation.cluster !== undefined) this.#notes.push(...bootstrapNotes(this.#stages, config));
+    const running = this.#input.observation.cluster?.config;
+    this.#notes.push(...archiveNotes(this.#stages, config, running));
+    if (running !== undefined) this.#notes.push(...bootstrapNotes(this.#stages, config, running));
     this.#notes.push(...updateNotes(this.#input.observation.hosts, spec), ...repositoryNotes(this.#stages, spec));
     return {
       stages: this.#stages,

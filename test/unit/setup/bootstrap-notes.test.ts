@@ -39,3 +39,13 @@ test('another workload changes only the tuning of a new cluster', () => {
   const analytics = specOf([1, 2, 3], 'postgresql: {workload: analytics}');
   expect(notesOf(planFor(analytics, running(SPEC, analytics)))).toEqual([expect.stringContaining('work_mem')]);
 });
+
+test('a list that the plan merges with the running one gets no note', () => {
+  const stated = specOf([1, 2, 3], 'databases: {app: {owner: app, extensions: [pg_cron]}}');
+  const seen = running(SPEC, stated);
+  const edited = { postgresql: { parameters: { shared_preload_libraries: 'pg_stat_statements,auto_explain' } } };
+  const { value: config } = mergePatch(seen.cluster.config, edited);
+  const plan = planFor(stated, { ...seen, cluster: { ...seen.cluster, config } });
+  expect(planLines(plan, false).join('\n')).toMatch(/auto_explain,pg_cron/);
+  expect(notesOf(plan)).toEqual([]);
+});
