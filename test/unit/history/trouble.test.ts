@@ -241,6 +241,14 @@ test('a few errors do not make trouble of a report that runs while the traffic f
   expect(await cluster.run(3 * MINUTE, report)).not.toContain('!');
 });
 
+test("an office's statement that becomes slow is trouble on a Monday, although only jobs ran at the weekend", async () => {
+  const jobs = [queryUsage('poll', 2_000, 1)];
+  const cluster = await usedTo({ queries: [...shop(), ...jobs] }, 25 * HOUR);
+  await cluster.run(48 * HOUR, { queries: jobs });
+  await cluster.run(HOUR, { queries: [...shop(), ...jobs] });
+  expect(await cluster.run(2 * MINUTE, { queries: [...shop(300, 300), ...jobs] })).toMatch(/!$/);
+}, 60_000);
+
 test('an outage of under a minute is no trouble, and does not become usual', async () => {
   const cluster = await usedTo(CALM, MINUTE);
   for (let round = 0; round < 20; round += 1)

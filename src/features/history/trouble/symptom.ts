@@ -5,7 +5,7 @@ import { roughText } from '../report/words.ts';
 import { lowerMedian, sum, total } from '../series.ts';
 import type { Signs } from './cause.ts';
 import type { Reading } from './reading.ts';
-import { BUSY_PER_S, recentStatements, regularStatements, type Usual } from './usual.ts';
+import { BUSY_PER_S, recentStatements, regularStatements, type Usual, wasRegular } from './usual.ts';
 
 /**
  * Trouble is `factor` times the usual level, and more than this many waiting `requests`, or this many errors. A request waits if it
@@ -131,9 +131,9 @@ function slowRequests(reading: Reading, usual: Usual, limits: Limits): number {
     const isSlow = running >= count * Math.max(limits.slowS, limits.factor * ratio(sessions, calls));
     return isSlow ? Math.max(0, running - sessions) : 0;
   };
-  const { queued } = reading.figures;
-  const inQueue = queued === 0 ? 0 : Math.min(queued, sum(recentStatements(usual, reading).map(added)));
-  return sum(regularStatements(usual, reading).map(added)) + inQueue;
+  const recent = recentStatements(usual, reading);
+  const inQueue = Math.min(reading.figures.queued, sum(recent.filter((it) => !wasRegular(it)).map(added)));
+  return sum([...regularStatements(usual, reading), ...recent.filter(wasRegular)].map(added)) + inQueue;
 }
 
 /** A queue in an application's own pool is not visible. It shows as connections that are all in use, and get less done. */
