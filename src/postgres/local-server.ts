@@ -158,7 +158,6 @@ export class LocalServer implements Postgres {
     const starting = postmaster !== undefined && sql.kind === 'unknown' && isStarting(this.#pidFile);
     this.#disks.note(this.#disksState(postmaster), sql);
     this.#backlog.consider(known(sql), this.#installation.known);
-    this.#archive.consider(known(sql));
     const brokenSlots = this.#logicalSlots.broken(postmaster);
     const found = await this.#trouble.consider(
       { data, postmaster, sql },
@@ -355,7 +354,6 @@ export class LocalServer implements Postgres {
     const watches = [this.#postmaster, this.#receivers, this.#catchUp, this.#work, this.#backlog, this.#lostFiles];
     for (const part of [...watches, this.#logicalSlots, this.#reader, this.#probe, this.#disks, this.#fitness.volumes])
       part?.close();
-    this.#archive.close();
     this.collations.noteRole(false);
   }
 

@@ -3,13 +3,12 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, wri
 import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
-import type { SqlStatus } from '../../../src/core/model/local-postgres.ts';
 import { lsn } from '../../../src/core/model/lsn.ts';
 import { endArchiveRequest } from '../../../src/postgres/access/processes/startup-process.ts';
 import type { PostgresOptions } from '../../../src/postgres/access/base/options.ts';
 import { ArchiveShortcut } from '../../../src/postgres/access/wal/archive-shortcut.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
-import { childrenOf, isAlive, readProcess } from '../../../src/system/process-table.ts';
+import { isAlive, readProcess } from '../../../src/system/process-table.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 
 /** Runs ten times as fast as the real one. */
@@ -48,33 +47,8 @@ function standby() {
   const postmaster = running(process.ppid);
   const promotion = { postmaster, held: { timeline: 1, lsn: lsn(1n) }, above: 1 };
   const prepare = (holds?: 'allWal', on = clock) => shortcut.prepare({ ...promotion, holds }, deadlineIn(on, 60_000));
-  onTestFinished(() => shortcut.close());
-  return { files, prepare, shortcut, settings, postmaster };
+  return { files, prepare };
 }
-
-const STREAMING = { kind: 'standby', receiver: { status: 'streaming' } } as SqlStatus;
-const waitingShells = () =>
-  childrenOf(running(process.pid), (title) => title.includes('sh -s kornak-archive')).map(({ pid }) => String(pid));
-
-test('a streaming standby asks for both files without starting a process of its own', async () => {
-  const { files, shortcut, postmaster } = standby();
-  writeFileSync(files.script, 'echo $$ >>"$0.askers"; exit 1');
-  shortcut.consider(STREAMING);
-  await expect.poll(waitingShells).toHaveLength(2);
-  const shells = waitingShells();
-  const question = { timeline: 2, position: { timeline: 1, lsn: lsn(1n) } };
-  shortcut.use(postmaster, { streamsFirstIn: undefined, question });
-  const askers = () => readFileSync(`${files.script}.askers`, 'utf8').trim().split('\n');
-  await expect.poll(() => askers().toSorted()).toEqual(shells.toSorted());
-});
-
-test("no shell waits on a primary, or beside the user's own restore_command", () => {
-  const { shortcut, settings } = standby();
-  shortcut.consider({ kind: 'primary' } as SqlStatus);
-  settings.restoreCommand = 'cp /archive/%f %p';
-  shortcut.consider(STREAMING);
-  expect(waitingShells()).toEqual([]);
-});
 
 test('a promotion that needs the archive waits until a note that cannot be removed has expired', async () => {
   const { files, prepare } = standby();

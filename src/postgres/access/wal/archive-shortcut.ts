@@ -3,12 +3,12 @@
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import type { Holding } from '../../../core/model/job.ts';
-import type { PostmasterId, SqlStatus } from '../../../core/model/local-postgres.ts';
+import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import type { WalPosition } from '../../../core/model/lsn.ts';
 import type { ArchiveUse } from '../../../core/model/plan.ts';
 import type { CancelTimer } from '../../../ports/clock.ts';
 import { atMost, type Deadline, deadlineIn, pause, within } from '../../../system/deadline.ts';
-import { WaitingShells } from '../../../system/waiting-shells.ts';
+import { runProgram } from '../../../system/run-program.ts';
 import { exists, removeFile } from '../../../system/write-file.ts';
 import { archiveRequestHasEnded, endArchiveRequest } from '../processes/startup-process.ts';
 import { reasonOf } from '../base/job-failure.ts';
@@ -34,10 +34,6 @@ const NOTE_MS = 4_000;
 const RENEW_MS = 1_000;
 /** The notes may be on another disk than the data. If it hangs, a promotion waits this long for each access. */
 const DISK_MS = 500;
-/** A change of leader asks for a history file and a segment at once. */
-const SHELLS = 2;
-/** Shells that were used, or have died, are replaced at most this often. */
-const REFILL_MS = 10_000;
 
 /** As the server last reported them. */
 export interface ArchiveSettings {
@@ -62,8 +58,6 @@ export class ArchiveShortcut {
   readonly foreign: ForeignTimelines;
   readonly #options: PostgresOptions;
   readonly #settings: () => ArchiveSettings | undefined;
-  readonly #shells: WaitingShells;
-  #refillAtMs = -Infinity;
   /** By the name of the file. */
   readonly #questions = new Map<string, Question>();
   #skipped: { readonly term: number; readonly atMs: number } | undefined;
@@ -77,19 +71,6 @@ export class ArchiveShortcut {
     this.#options = options;
     this.#settings = settings;
     this.foreign = new ForeignTimelines(options);
-    this.#shells = new WaitingShells('kornak-archive', options.runAs);
-  }
-
-  /** Call it in every cycle. A streaming standby keeps shells ready, so that its questions do not hold up an election. */
-  consider(status: SqlStatus | undefined): void {
-    const nowMs = this.#options.clock.bootMs();
-    if (status?.kind !== 'standby' || status.receiver?.status !== 'streaming' || nowMs < this.#refillAtMs) return;
-    this.#refillAtMs = nowMs + REFILL_MS;
-    if (this.#ownFiles() !== undefined) this.#shells.fill(SHELLS);
-  }
-
-  close(): void {
-    this.#shells.close();
   }
 
   use(postmaster: PostmasterId, { streamsFirstIn: term, isAhead, question }: ArchiveUse): void {
@@ -173,12 +154,13 @@ export class ArchiveShortcut {
   }
 
   async #fetch({ script }: ArchiveFiles, name: string): Promise<boolean> {
+    const { clock, runAs } = this.#options;
     const target = `${script}.${name}`;
     // The script's own limit must come first. Its download has its own process group, and would leave the file behind.
-    const deadline = deadlineIn(this.#options.clock, FRESH_MS + REQUEST_MS);
-    const isFound = await this.#shells.succeeds(['sh', script, name, target, 'ahead'], deadline);
+    const deadline = deadlineIn(clock, FRESH_MS + REQUEST_MS);
+    const { code } = await runProgram({ program: 'sh', args: [script, name, target, 'ahead'], runAs, deadline });
     await removeFile(target).catch((error: unknown) => this.#warn(error));
-    return isFound;
+    return code === 0;
   }
 
   /** The note need not survive a crash, and a sync would delay the promotion. */
