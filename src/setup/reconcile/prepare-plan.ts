@@ -174,10 +174,11 @@ async function prepareWith(
     .filter((host) => keptVersion(host, KORNAK_PACKAGE) === undefined)
     .find((host) => options.package !== undefined || !getsKornakFromApt(spec, probes.get(host.address)));
   const found = lacking && (await packageToCopy(lacking, options, terminal));
+  const surveyed = { spec, fixed, observation, probes };
   refuse(
     [
-      ...preflightProblems({ spec, fixed, observation, probes }),
-      ...lz4Problems({ spec, fixed, observation, probes }, observation.cluster?.config ?? options.savedConfig),
+      ...preflightProblems(surveyed),
+      ...lz4Problems(surveyed, observation.cluster?.config ?? options.savedConfig),
       ...pauseProblems(options.file, spec, observation.cluster?.config),
       ...(await virtualIpProblems(observation, observer)),
       ...(isProblem(found) ? [found] : await keptBackupProblems(observation, found, options, observer)),
@@ -186,12 +187,7 @@ async function prepareWith(
   );
   const applied = appliedBefore(seen, spec.text);
   const directory = { ...options, dir: secretsDir, stored, record };
-  const { base, warnings: ofSecrets } = await baseOf(
-    { spec, fixed, observation, probes },
-    directory,
-    applied,
-    terminal,
-  );
+  const { base, warnings: ofSecrets } = await baseOf(surveyed, directory, applied, terminal);
   const common = { observation, base, secretsDir, record };
   const warnings = [
     ...ofSecrets,
