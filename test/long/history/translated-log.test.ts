@@ -26,7 +26,7 @@ test.skipIf(lacksRussian).each(['stderr', 'csvlog', 'jsonlog'])(
     const [counter, taken] = [new ErrorCounter(member), [] as ReturnType<ErrorCounter['take']>[]];
     await until('the message has been repeated', async () => {
       await expect(server.sql('select total', 'shop_тест')).rejects.toThrow('столбец');
-      counter.read();
+      await counter.read();
       taken.push(counter.take());
       return Object.keys(taken.at(-1)?.repeated ?? {}).length > 0;
     });

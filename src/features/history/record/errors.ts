@@ -1,6 +1,7 @@
 // Counts the errors in PostgreSQL's log. No statistics view has them, and a refused login leaves no other trace.
 // No statement is stored: a logged statement may never have been parsed, so a value in it can look like a name.
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Catalog } from '../../../postgres/access/logs/catalogs.ts';
 import { collectorFile, LogTail } from '../../../postgres/access/logs/log-files.ts';
 import { Translator } from '../../../postgres/access/logs/translator.ts';
@@ -24,6 +25,7 @@ const IGNORED =
 /** Without a statement, the session was idle, as those of a pool are at a switchover. */
 const SESSION_ENDED = /^(terminating connection due to (administrator|idle-session)|connection to client lost)/;
 const MESSAGE_CHARS = 300;
+const READ_WAIT_MS = 500;
 /** The server is asked for its language at most this often, and only while its log has entries that are not understood. */
 const LANGUAGE_MS = MINUTE_MS;
 /** A name in a rarer message may be a value that someone has quoted wrongly, so that message is not stored. */
@@ -63,11 +65,12 @@ export class ErrorCounter {
     this.#member = member;
   }
 
-  /** Reads in the background, so that sampling never waits for the disk. A log that cannot be read has no errors. */
-  read(): void {
+  /** Returns when the log is read, or after `READ_WAIT_MS`, so that a slow disk cannot stop the sampling. A log that cannot be read has no errors. */
+  async read(): Promise<void> {
     if (this.#isReading) return;
     this.#isReading = true;
-    void this.#read().finally(() => (this.#isReading = false));
+    const reading = this.#read().finally(() => (this.#isReading = false));
+    await Promise.race([reading, sleep(READ_WAIT_MS, undefined, { ref: false })]);
   }
 
   /** The errors that were read since the last call. `repeated` are those of the `messages` that may be stored. */

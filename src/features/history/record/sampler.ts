@@ -132,8 +132,9 @@ export class Sampler {
 
   /** Ends the slice that started `at`. */
   async finish(at: number): Promise<{ readonly slice: Slice; readonly activity: ApplicationActivity }> {
-    this.#errors.read();
     const [counters, workload] = [await this.#charts(at), await this.#countWorkload()];
+    // Errors that slipped into the next slice would make every other slice of an outage look healthy.
+    await this.#errors.read();
     const charts = { ...counters, ...workload.charts };
     if ((charts.transactionsPerS?.[this.#context.name] ?? 0) > BUSY_TRANSACTIONS_PER_S)
       this.#busyUntilMs = performance.now() + MINUTE_MS;
