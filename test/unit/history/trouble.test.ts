@@ -99,12 +99,6 @@ const uncounted = (transactions: number, requests: number): Load => ({
 test.each<[string, Load, Load, RegExp]>([
   ['timeouts behind a lock', CALM, TIMEOUTS, /^10 requests a second fail, and 10 requests wait/],
   ['the same on a cluster that was idle', IDLE, TIMEOUTS, /^10 requests a second fail/],
-  [
-    'reports that take a pool of five which was mostly in use',
-    { queries: shop(4_000, 3), counts: { client_ms: 36_000 } },
-    { queries: [running('report', 5)] },
-    /^5 requests wait/,
-  ],
   ['a cold cache', CALM, COLD, /^18 requests wait at a time, while 25% of the usual work gets done$/],
   ['a cold cache without pg_stat_statements', uncounted(1_000, 0.2), uncounted(300, 20), /^20 requests wait/],
   [
@@ -241,13 +235,12 @@ test('a few errors do not make trouble of a report that runs while the traffic f
   expect(await cluster.run(3 * MINUTE, report)).not.toContain('!');
 });
 
-test("an office's statement that becomes slow is trouble on a Monday, although only jobs ran at the weekend", async () => {
-  const jobs = [queryUsage('poll', 2_000, 1)];
-  const cluster = await usedTo({ queries: [...shop(), ...jobs] }, 25 * HOUR);
-  await cluster.run(48 * HOUR, { queries: jobs });
-  await cluster.run(HOUR, { queries: [...shop(), ...jobs] });
-  expect(await cluster.run(2 * MINUTE, { queries: [...shop(300, 300), ...jobs] })).toMatch(/!$/);
-}, 60_000);
+test("a deploy of two minutes is no trouble for a busy shop while the shop's own report runs", async () => {
+  const [busy, report] = [shop(4_000, 3), running('report', 5)];
+  const cluster = await usedTo({ queries: busy, counts: { client_ms: 36_000 } });
+  await cluster.run(MINUTE, { queries: [...busy, report], counts: { client_ms: 86_000 } });
+  expect(await cluster.run(2 * MINUTE, { queries: [report] })).not.toContain('!');
+});
 
 test('an outage of under a minute is no trouble, and does not become usual', async () => {
   const cluster = await usedTo(CALM, MINUTE);

@@ -5,7 +5,7 @@ import { roughText } from '../report/words.ts';
 import { lowerMedian, sum, total } from '../series.ts';
 import type { Signs } from './cause.ts';
 import type { Reading } from './reading.ts';
-import { BUSY_PER_S, recentStatements, regularStatements, type Usual, wasRegular } from './usual.ts';
+import { BUSY_PER_S, recentStatements, regularStatements, type Usual } from './usual.ts';
 
 /**
  * Trouble is `factor` times the usual level, and more than this many waiting `requests`, or this many errors. A request waits if it
@@ -50,7 +50,7 @@ export function symptomIn(reading: Reading, usual: Usual, limits: Limits): Sympt
     isJobsQueue ? 0 : queuedRequests(reading, usual, limits),
     slowRequests(reading, usual, limits),
     isStalled ? stalledRequests(reading, usual, limits) : 0,
-    pace <= limits.jobPace ? addedClients(reading, usual, pace) : 0,
+    pace <= limits.jobPace ? addedClients(reading, usual) : 0,
   );
   const parts = [
     failed > 0 && `${roughText(failed)} requests a second fail`,
@@ -131,9 +131,9 @@ function slowRequests(reading: Reading, usual: Usual, limits: Limits): number {
     const isSlow = running >= count * Math.max(limits.slowS, limits.factor * ratio(sessions, calls));
     return isSlow ? Math.max(0, running - sessions) : 0;
   };
-  const recent = recentStatements(usual, reading);
-  const inQueue = Math.min(reading.figures.queued, sum(recent.filter((it) => !wasRegular(it)).map(added)));
-  return sum([...regularStatements(usual, reading), ...recent.filter(wasRegular)].map(added)) + inQueue;
+  const { queued } = reading.figures;
+  const inQueue = queued === 0 ? 0 : Math.min(queued, sum(recentStatements(usual, reading).map(added)));
+  return sum(regularStatements(usual, reading).map(added)) + inQueue;
 }
 
 /** A queue in an application's own pool is not visible. It shows as connections that are all in use, and get less done. */
@@ -148,14 +148,13 @@ function stalledRequests(reading: Reading, usual: Usual, limits: Limits): number
 }
 
 /** When the regular work stops, the sessions that became busy at that time have probably taken its connections, whatever they run. */
-function addedClients(reading: Reading, usual: Usual, pace: number): number {
+function addedClients(reading: Reading, usual: Usual): number {
   const [{ figures, isPolling }, { recent }, unit] = [reading, usual, workUnit(reading, usual)];
   const regular = regularStatements(usual, reading);
   const expected = unit === 'calls' ? sum(regular.map((it) => it.recent_calls)) : recent.transactions;
   if (expected < COLLAPSE[unit]) return 0;
-  const freed = (1 - pace) * sum(regular.map((it) => it.recent_calls * ratio(it.sessions, it.calls)));
   const pollers = (known: number): number => (isPolling === true ? Math.max(0, figures.sleepers - known) : 0);
-  const earlier = Math.max(0, recent.clients - freed) + pollers(recent.sleepers);
+  const earlier = recent.clients + pollers(recent.sleepers);
   return figures.clients - Math.max(earlier, reading.bystanders + pollers(reading.sleepingBystanders));
 }
 

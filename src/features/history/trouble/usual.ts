@@ -1,6 +1,6 @@
 // What is usual for a cluster's applications, as moving averages of the slices without trouble.
 import { z } from 'zod';
-import type { DeepReadonly } from '../../../client/endpoint.ts';
+import type { DeepReadonly, Shape } from '../../../client/endpoint.ts';
 import { top } from '../series.ts';
 import { DAY_MS, MINUTE_MS, SLICE_MS } from '../tiers.ts';
 import { FIGURES, figuresFrom, type Reading } from './reading.ts';
@@ -9,14 +9,12 @@ const STATEMENT = z.object({
   name: z.string(),
   /** The share of the busy slices in which it ran often. */
   presence: z.number(),
-  /** Its highest value in about the last week, so that a weekend does not turn an office's statement into a job's. */
-  peak_presence: z.number().default(0),
   /** Over about a day. Their ratio is the time of a call. */
   calls: z.number(),
   sessions: z.number(),
   recent_calls: z.number(),
 });
-type Statement = DeepReadonly<z.output<typeof STATEMENT>>;
+type Statement = Shape<typeof STATEMENT>;
 
 export const USUAL = z.object({
   /** How many slices with traffic it has learned from. */
@@ -32,7 +30,7 @@ export type Usual = DeepReadonly<z.output<typeof USUAL>>;
 const NONE = figuresFrom(() => 0);
 export const NOTHING_USUAL: Usual = { slices: 0, daily: NONE, recent: NONE, statements: [] };
 
-const SLICES = { weekly: (7 * DAY_MS) / SLICE_MS, daily: DAY_MS / SLICE_MS, recent: (15 * MINUTE_MS) / SLICE_MS };
+const SLICES = { daily: DAY_MS / SLICE_MS, recent: (15 * MINUTE_MS) / SLICE_MS };
 /** If an application shares the agent's database, the transactions include Kornak's own, which stay below this. */
 export const BUSY_PER_S = { calls: 2, transactions: 25 };
 /** A statement that is this quick, and runs this often for this share of the day, serves requests. The others belong to jobs and reports. */
@@ -50,10 +48,6 @@ export function recentStatements({ statements }: Usual, { hasCalls }: Reading): 
   return hasCalls ? statements.filter((it) => isRecent(it) && isQuick(it)) : [];
 }
 
-export function wasRegular({ peak_presence: peak }: Statement): boolean {
-  return peak >= REGULAR.presence;
-}
-
 function isQuick({ sessions, calls }: Statement): boolean {
   return sessions < REGULAR.callS * calls;
 }
@@ -69,11 +63,10 @@ export function learned(before: Usual, { figures, calls, sessions }: Reading): U
   const isFrequent = (name: string): boolean => (calls[name] ?? 0) >= REGULAR.callsPerS;
   const newcomers = Object.keys(calls)
     .filter((name) => isFrequent(name) && !usual.statements.some((it) => it.name === name))
-    .map((name) => ({ name, presence: 0, peak_presence: 0, calls: 0, sessions: 0, recent_calls: 0 }));
+    .map((name) => ({ name, presence: 0, calls: 0, sessions: 0, recent_calls: 0 }));
   const all = [...usual.statements, ...newcomers].map(({ name, ...old }) => ({
     name,
     presence: daily(old.presence, Number(isFrequent(name))),
-    peak_presence: slices < SLICES.daily ? 0 : Math.max(old.presence, movingAverage(SLICES.weekly)(old.peak_presence)),
     calls: daily(old.calls, calls[name]),
     sessions: daily(old.sessions, sessions[name]),
     recent_calls: recent(old.recent_calls, calls[name]),
