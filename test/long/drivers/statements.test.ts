@@ -37,6 +37,8 @@ interface Choice {
   /** The PgBouncer version that the settings are printed for. */
   readonly printedFor?: string;
   readonly env?: NodeJS.ProcessEnv;
+  /** The user's own change to the printed text. */
+  readonly edit?: (text: string) => string;
 }
 
 describe.skipIf(driversMissing() !== undefined || missingProxies().length > 0)('the printed settings', () => {
@@ -73,14 +75,14 @@ describe.skipIf(driversMissing() !== undefined || missingProxies().length > 0)('
   });
 
   async function start(driver: DriverName, choice: Choice = {}): Promise<DriverClient> {
-    const { database = 'plain', isDirect = false, printedFor = version, env } = choice;
+    const { database = 'plain', isDirect = false, printedFor = version, env, edit } = choice;
     const versions = new Map([['n1', new Map([['pgbouncer', printedFor]])]]);
     const endpoints = { ...endpointsOf({ spec: specOf([1]), versions }), caFile: undefined };
     const hosts = [`${LOOPBACK}:${isDirect ? server.target.port : poolPort}`];
     const mode = isDirect ? 'session' : 'pooled';
     const { text } = recipeFor(endpoints, { driver, mode, hosts, database, user: 'shop' });
     const dir = mkdtempSync(join(server.dir, 'client-'));
-    const command = await buildClient(driver, text, dir);
+    const command = await buildClient(driver, edit?.(text) ?? text, dir);
     const client = await DriverClient.start({ name: driver, dir, command, env: { LC_ALL: 'C.UTF-8', ...env } });
     onTestFinished(() => client.stop());
     return client;
@@ -143,6 +145,19 @@ describe.skipIf(driversMissing() !== undefined || missingProxies().length > 0)('
       await Promise.all([java.request(DATE), ...others.map(watch)]);
       expect(seen).toEqual([new Set([expected.dateStyle]), new Set([expected.dateStyle.replace('German', 'ISO')])]);
     });
+  });
+
+  test('keep a socketTimeout that the user has added for pgJDBC', async () => {
+    const edit = (text: string): string => text.replace('tcpKeepAlive=true', '$&&socketTimeout=2');
+    const java = await start('jdbc', { printedFor: '1.18.0', edit });
+    await expect(java.request("SELECT 'no timeout' FROM pg_sleep(4)")).rejects.toThrow('I/O error');
+  });
+
+  test('let pgJDBC connect if the statements for an old PgBouncer are refused', async () => {
+    await server.sql('CREATE DATABASE restricted');
+    await server.sql(`${REQUEST_FUNCTION}; REVOKE EXECUTE ON FUNCTION set_config FROM PUBLIC`, 'restricted');
+    const java = await start('jdbc', { database: 'restricted', printedFor: '1.18.0' });
+    expect(await java.request(DATE)).toBe(DATABASES.plain.date);
   });
 
   test("do not give pgJDBC another client's date order", async () => {

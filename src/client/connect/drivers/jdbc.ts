@@ -15,16 +15,18 @@ const POOLED_DRIVER = `
         public Connection connect(String url, Properties properties) throws SQLException {
             var connection = super.connect(url, properties);
             try (var statement = connection.createStatement()) {
+                int timeout = connection.getNetworkTimeout();
                 connection.setNetworkTimeout(Runnable::run, ${PAUSE_SECONDS * 1000});
                 statement.execute("BEGIN; SET DateStyle = 'ISO, DEFAULT'; SELECT set_config('DateStyle', "
                     + "CASE current_setting('DateStyle') WHEN 'ISO, DMY' THEN 'MDY' ELSE 'DMY' END, true)");
                 statement.execute("COMMIT");
-                connection.setNetworkTimeout(Runnable::run, 0);
+                connection.setNetworkTimeout(Runnable::run, timeout);
+                return connection;
             } catch (SQLException error) {
+                // The statements only save time, and can be refused, for example with pool_mode = statement.
                 connection.close();
-                throw error;
+                return super.connect(url, properties);
             }
-            return connection;
         }
     }
 `;
