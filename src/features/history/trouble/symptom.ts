@@ -5,7 +5,7 @@ import { roughText } from '../report/words.ts';
 import { lowerMedian, sum, total } from '../series.ts';
 import type { Signs } from './cause.ts';
 import type { Reading } from './reading.ts';
-import { BUSY_PER_S, recentStatements, regularStatements, type Usual } from './usual.ts';
+import { BUSY_PER_S, regularStatements, type Usual } from './usual.ts';
 
 /**
  * Trouble is `factor` times the usual level, and more than this many waiting `requests`, or this many errors. A request waits if it
@@ -124,16 +124,14 @@ function queuedRequests({ figures }: Reading, { daily }: Usual, limits: Limits):
   return figures.queued >= longS * figures.transactions ? figures.queued : 0;
 }
 
-/** The sessions that run a statement which is usually quick, and is slow now. One that may be a job's counts only in a queue. */
+/** The sessions that run a statement which is usually quick, and is slow now. */
 function slowRequests(reading: Reading, usual: Usual, limits: Limits): number {
-  const added = ({ name, calls, sessions }: Usual['statements'][number]): number => {
+  const added = regularStatements(usual, reading).map(({ name, calls, sessions }) => {
     const [count = 0, running = 0] = [reading.calls[name], reading.sessions[name]];
     const isSlow = running >= count * Math.max(limits.slowS, limits.factor * ratio(sessions, calls));
     return isSlow ? Math.max(0, running - sessions) : 0;
-  };
-  const { queued } = reading.figures;
-  const inQueue = queued === 0 ? 0 : Math.min(queued, sum(recentStatements(usual, reading).map(added)));
-  return sum(regularStatements(usual, reading).map(added)) + inQueue;
+  });
+  return sum(added);
 }
 
 /** A queue in an application's own pool is not visible. It shows as connections that are all in use, and get less done. */

@@ -42,12 +42,6 @@ export function regularStatements({ statements }: Usual, { hasCalls }: Reading):
   return hasCalls ? statements.filter((it) => it.presence >= REGULAR.presence && isQuick(it)) : [];
 }
 
-/** The quick statements that have been frequent only lately, such as those of an office on a Monday morning. */
-export function recentStatements({ statements }: Usual, { hasCalls }: Reading): readonly Statement[] {
-  const isRecent = (it: Statement): boolean => it.presence < REGULAR.presence && it.recent_calls >= REGULAR.callsPerS;
-  return hasCalls ? statements.filter((it) => isRecent(it) && isQuick(it)) : [];
-}
-
 function isQuick({ sessions, calls }: Statement): boolean {
   return sessions < REGULAR.callS * calls;
 }
