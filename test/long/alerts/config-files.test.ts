@@ -109,3 +109,7 @@ test.each([
   expect(found).toEqual(problem === undefined ? [] : [{ file, problem: expect.stringMatching(problem) as string }]);
   expect(JSON.stringify(found)).not.toContain('hunter2');
 });
+
+test("a file on the agent's standard input is not judged", async () => {
+  expect(await agentFileMistakes(['/dev/stdin'])).toEqual([]);
+});

@@ -14,6 +14,8 @@ const CHECK_MS = 10_000;
 /** Finds the changes in other files, such as those that these include. */
 const AGAIN_MS = 300_000;
 const MISTAKES_MAX = 5;
+/** Such a path names an open file of the agent, and something else in this process. */
+const DESCRIPTOR = /^\/(dev\/stdin$|dev\/fd\/|proc\/self\/)/;
 
 interface Reading {
   readonly broken: readonly BrokenFile[] | undefined;
@@ -65,7 +67,7 @@ async function stampOf(member: LocalMember): Promise<string> {
 /** This process has the agent's environment and account, so it reads the files as the agent would. */
 export async function agentFileMistakes(paths: readonly string[]): Promise<readonly FileMistake[]> {
   const [first] = paths;
-  if (first === undefined) return [];
+  if (first === undefined || paths.some((path) => DESCRIPTOR.test(path))) return [];
   const { config, findings, place } = await loadAtStart(paths, process.env);
   const missing = (config === undefined ? [] : await checkFiles(config)).map(({ path, severity, reason }) => ({
     path: path.join('.'),
