@@ -56,6 +56,7 @@ test.each([
   ['a new constraint', 2 * MINUTE, 'Oddd', '...!'],
   ['a usual error that now happens every time', MINUTE, 'OdODDDDD', '.......!'],
   ['a small site that is locked out', 3 * MINUTE, 'ooooorrrro', '.......!!.'],
+  ['a person who mistypes a password and gives up', 1, 'ooooorrr'.padEnd(30), '.'.repeat(30)],
   ['a typo', MINUTE, 'xxxxxx', '......'],
   ['a migration of a minute', 1, 'OxxxxxxO          ', '..................'],
   ['a user who repeats a wrong input', HOUR, 'ODo', '...'],

@@ -126,8 +126,28 @@ test('the first refusals of a bad deploy do not excuse its lockout', () => {
   expect(states([HOUR, BUSY], [3, BUSY, { [NO_NAME]: 50 }], [5, {}, { [NO_NAME]: 50 }])).toMatch(/L$/);
 });
 
-test.each([UNKNOWN_USER, NO_NAME])('refusals without a user count once the work has stopped for 40 s (%#)', (key) => {
-  expect(states([1, BUSY], [3 * HOUR, {}, { [key]: 200 }], [1, BUSY])).toMatch(/^\.{10}L+\.{6}$/);
+test('refusals without any name count once the work has stopped for 40 s', () => {
+  expect(states([1, BUSY], [3 * HOUR, {}, { [NO_NAME]: 200 }], [1, BUSY])).toMatch(/^\.{10}L+\.{6}$/);
+  expect(states([HOUR, BUSY], [5, { [SHOP]: 2 }, { [NO_NAME]: 200 }])).not.toContain('L');
+});
+
+test.each<[string, Series, Series]>([
+  ['an unknown user', {}, { [UNKNOWN_USER]: 200 }],
+  ['an unknown user, while one old connection is kept alive', { [SHOP]: 0.1 }, { [UNKNOWN_USER]: 200 }],
+  ['an unknown user on half of the instances', { [SHOP]: 100 }, { [UNKNOWN_USER]: 200 }],
+  ['rare retries, while a worker keeps its connection', { [SHOP]: 5 }, { [SHOP]: 2 }],
+  ['slow retries on half of the instances', { [SHOP]: 100 }, { [SHOP]: 10 }],
+])('a busy application is locked out at once: %s', (_, work, refusals) => {
+  expect(states([HOUR, { [SHOP]: 200 }], [5, work, refusals])).toMatch(/^\.+L{30}$/);
+});
+
+test.each<[string, Series, ...Step[]]>([
+  ['a quiet night', {}, ...times(200, [1 / 6, { [SHOP]: 1 }], [1, {}]), [HOUR + 1, BUSY]],
+  ["yesterday's deploy at the same time", {}, [HOUR, BUSY], [10, {}], [DAY - 10, BUSY]],
+  ['an earlier forgotten job', { [SHOP]: 0.1 }, [HOUR, BUSY], [10, BUSY, { [SHOP]: 4 }], [5 * HOUR, BUSY]],
+])('%s does not hide a lockout', (_, work, ...steps) => {
+  const refusals = SHOP in work ? { [SHOP]: 4 } : { [UNKNOWN_USER]: 4 };
+  expect(states(...steps, [3, work, refusals])).toMatch(/L{12}$/);
 });
 
 test.each([UNKNOWN_USER, NO_NAME])('refusals without a user count only if they begin with the stop (%#)', (key) => {

@@ -242,6 +242,25 @@ test("a deploy of two minutes is no trouble for a busy shop while the shop's own
   expect(await cluster.run(2 * MINUTE, { queries: [report] })).not.toContain('!');
 });
 
+test('a batch job that waits for its own locks beside a healthy shop is no trouble', async () => {
+  const cluster = await usedTo(CALM, 3 * HOUR);
+  await cluster.run(10 * MINUTE, { queries: [...shop(), queryUsage('backfill', 1_000, 1)] });
+  const blocked = { queries: [...shop(), queryUsage('backfill', 20, 3_000)], counts: { blocked_ms: 6e4 } };
+  expect(await cluster.run(3 * MINUTE, blocked)).not.toContain('!');
+});
+
+test("leaked transactions that take the application's pool within ten minutes are trouble", async () => {
+  const cluster = await usedTo(CALM);
+  let states = '';
+  for (let slice = 1; slice <= 12 * MINUTE; slice += 1) {
+    const share = Math.min(1, slice / (10 * MINUTE));
+    const leakedMs = 20 * share * SLICE_MS;
+    const clients = { idle: { 'web\tshop\tshop': leakedMs } };
+    states += await cluster.run(1, { queries: shop(400 * (1 - share)), counts: { client_ms: leakedMs }, clients });
+  }
+  expect(states).toMatch(/!$/);
+});
+
 test('an outage of under a minute is no trouble, and does not become usual', async () => {
   const cluster = await usedTo(CALM, MINUTE);
   for (let round = 0; round < 20; round += 1)

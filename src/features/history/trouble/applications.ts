@@ -8,7 +8,6 @@ import {
   dipOf,
   HOUR,
   isIdle,
-  MINUTE,
   type Observation,
   WORK_PER_S_MIN,
 } from './application.ts';
@@ -19,7 +18,7 @@ import { movingAverage } from './usual.ts';
 /** After a pause of this length, its averages start again. */
 const RETURN_AFTER = 2 * HOUR;
 /** It has lost this much, and was at full pace at most `slowed` ago. */
-const LOSS = { workPerS: 2, slowed: 3 * MINUTE };
+const LOSS = { workPerS: 2, slowed: AVERAGE.usual };
 const NEWCOMER = {
   age: 0,
   usual_work: 0,
@@ -96,8 +95,10 @@ function nextDips(application: Application, seen: Observation, age: number): Par
   const isStarting = application.worked === application.age && application.usual_work < WORK_PER_S_MIN;
   if (isStarting || seen.hasTrouble || application.pause?.is_unexpected === true) return {};
   const hourly = movingAverage(Math.min(age, HOUR));
+  const isSteady = application.streak >= HOUR && application.slowed === 0;
   return {
     usual_dip: hourly(application.usual_dip, dipOf(application, seen)),
-    usual_idle: hourly(application.usual_idle, Number(isIdle(application, seen))),
+    // The average alone would remember a quiet night for hours.
+    usual_idle: isSteady ? 0 : hourly(application.usual_idle, Number(isIdle(application, seen))),
   };
 }

@@ -156,6 +156,8 @@ function isLasting({ kind, last_ms: lastMs }: Failure, { since_ms: sinceMs, coun
 function isLoginBroken(failure: Failure, run: Run, applications: Applications, seen: Observation): boolean {
   const lengthMs = seen.at + SLICE_MS - run.since_ms;
   if (failure.successes < FAULT.successes || lengthMs < LOGIN_RUN_MS || lengthMs > ABANDONED.maxMs) return false;
+  // A person may mistype a password a few times, and give up.
+  if (failure.last_ms - run.since_ms < ROUTINE.spanMs) return false;
   const isUsual = failure.longest_run >= RUN.count || failure.runs >= FAULT.runs;
   return !isUsual || run.is_reported || isOverdue(failure.key, failure.text, applications, seen);
 }

@@ -28,8 +28,8 @@ const RETURN_MIN = 2 * MINUTE;
 const FACTOR = 3;
 /** It has stopped, although few slices are usually `idle`. With the judge's minute, a `pause` is longer than a deploy's. */
 const STOPPED = { idle: 0.08, pause: 4 };
-/** It lacks `dip` of its work, and `dipFactor` times the usual. The refusals are frequent, and each stands for at most `statements`. */
-const SLOWED = { dip: 0.3, dipFactor: 5, refusalsPerS: 0.5, statements: 50 };
+/** It lacks `dip` of its work, and `dipFactor` times the usual. With fewer than `refusalsPerS`, it must lack `deepDip`. */
+const SLOWED = { dip: 0.3, dipFactor: 5, refusalsPerS: 0.5, deepDip: 0.8 };
 /** Up to this dip, refusals have done no harm. */
 const HARMLESS_DIP = 0.1;
 /** The probability below which a pause is no chance. */
@@ -44,22 +44,35 @@ export function lockouts(all: Applications, seen: Observation): Series {
   return Object.fromEntries(all.list.flatMap((it) => Object.entries(lockoutOf(it, all, seen))));
 }
 
-/** Refusals that may be a scanner's or a forgotten job's count only after a longer pause. */
 export function lockoutOf(application: Application, all: Applications, seen: Observation): Series {
   if (!hasRefusals(seen) || !isActive(application) || hasSuccessor(application, all, AGE_MIN)) return NONE;
-  const { key, peak_refusals: peak, pause } = application;
-  const hasStopped = isIdle(application, seen) && isRarelyIdle(application);
+  const { key, peak_refusals: peak, peak_nameless: peaks } = application;
   const named = refusalsFor(key, seen.refusals, false);
-  const refused = total(named) / SLICE_S;
-  if (refused > FACTOR * peak && (hasStopped || explainsDip(application, seen, refused))) return named;
-  if (!hasStopped || (pause?.length ?? 0) < STOPPED.pause) return NONE;
-  return suspectRefusals(application, all, seen, application.peak_nameless);
+  if (total(named) / SLICE_S > FACTOR * peak && explainsLoss(application, seen, named)) return named;
+  const unusual = Object.entries(unusualRefusals(application, all, seen, peaks));
+  const counted = Object.fromEntries(unusual.filter(([refusal]) => hasWaitedFor(refusal, application, seen)));
+  return explainsLoss(application, seen, counted) ? counted : NONE;
 }
 
-/** Its unusual refusals, if it has stopped at an unusual time. `peaks` are further rates that count as usual. */
-export function suspectRefusals(application: Application, all: Applications, seen: Observation, peaks = NONE): Series {
+/** A refusal at a rate that did no harm counts only after a longer loss, and one without any name only after a longer stop. */
+function hasWaitedFor(refusal: string, application: Application, seen: Observation): boolean {
+  const { pause, slowed } = application;
+  const { user, database } = parseRefusal(refusal);
+  if (user !== '') return (pause?.length ?? slowed) >= STOPPED.pause;
+  return database !== '' || (hasStopped(application, seen) && (pause?.length ?? 0) >= STOPPED.pause);
+}
+
+/** Its unusual refusals, if it has stopped. */
+export function suspectRefusals(application: Application, all: Applications, seen: Observation): Series {
+  const isSuspect = hasRefusals(seen) && !(application.key in seen.work) && isActive(application);
+  return isSuspect ? unusualRefusals(application, all, seen, NONE) : NONE;
+}
+
+/** There are none at the end of its working day. `peaks` are further rates that count as usual. */
+function unusualRefusals(application: Application, all: Applications, seen: Observation, peaks: Series): Series {
   const { key, usual_by_reason: usualByReason, pause, stops } = application;
-  if (!hasRefusals(seen) || key in seen.work || !isActive(application) || (pause && isHabit(pause, stops))) return NONE;
+  const nights = stops.filter(({ length }) => length >= HOUR);
+  if (pause && isHabit(pause, nights)) return NONE;
   // Only their timing connects refusals without a user to the stop. Later ones may be a scanner's.
   const needsName = pause !== undefined && beganWithoutRefusals(pause);
   const refusals = needsName ? refusalsFor(key, seen.refusals, false) : ownRefusals(application, all, seen);
@@ -120,6 +133,10 @@ function nextNamelessPeaks(before: Series, usual: Series, harmless: Series): Ser
   return Object.fromEntries(peaks.filter(([, rate]) => rate >= FORGOTTEN_PER_S));
 }
 
+function hasStopped(application: Application, seen: Observation): boolean {
+  return isIdle(application, seen) && isRarelyIdle(application);
+}
+
 /** Its averages start again after a long pause, and one visitor would then make them say that it is never idle. */
 function isRarelyIdle({ age, worked, pause, usual_idle: usualIdle }: Application): boolean {
   const hasJustReturned = worked > age && age - (pause?.length ?? 0) < RETURN_MIN;
@@ -135,10 +152,15 @@ function isActive({ age, usual_work: usualWork, pause }: Application): boolean {
   return age >= AGE_MIN && usualWork >= WORK_PER_S_MIN && pause?.is_finished !== true;
 }
 
-function explainsDip(application: Application, seen: Observation, refusedPerS: number): boolean {
+/** Whether it lacks unusually much work, and the refusals are frequent enough to be the cause. */
+function explainsLoss(application: Application, seen: Observation, refusals: Series): boolean {
+  if (hasStopped(application, seen)) return true;
   const dip = dipOf(application, seen);
-  const needed = Math.max(SLOWED.refusalsPerS, (dip * application.usual_work) / SLOWED.statements);
-  return dip >= Math.max(SLOWED.dip, SLOWED.dipFactor * application.usual_dip) && refusedPerS >= needed;
+  const isFrequent = total(refusals) / SLICE_S >= SLOWED.refusalsPerS;
+  // Only `hasStopped` can tell a full stop from a usual pause.
+  if (!isFrequent && !(application.key in seen.work)) return false;
+  const needed = isFrequent ? SLOWED.dip : SLOWED.deepDip;
+  return dip >= Math.max(needed, SLOWED.dipFactor * application.usual_dip);
 }
 
 /** A migration or a short job stops by itself, so refusals without a user are not taken for its own. In a new cluster, all are new. */
