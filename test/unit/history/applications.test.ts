@@ -155,6 +155,11 @@ test.each([UNKNOWN_USER, NO_NAME])('refusals without a user count only if they b
   expect(states([HOUR, BUSY], [20, {}], [10, {}, { [key]: 15 }])).toMatch(/^\.+S+$/);
 });
 
+test('a forgotten job that comes back while the work falls by half is no lockout', () => {
+  const job = { [SHOP]: 15 };
+  expect(states([HOUR, BUSY], [10, BUSY, job], [2 * HOUR, BUSY], [10, { [SHOP]: 8 }, job])).not.toContain('L');
+});
+
 test('an hourly job that has just begun does not hide a lockout', () => {
   const hours = times(5, [20, { ...BUSY, [JOB]: 30 }], [40, BUSY]);
   expect(states(...hours, [5, { ...BUSY, [JOB]: 30 }], [3, { [JOB]: 30 }, { [SHOP]: 50 }])).toMatch(/L{18}$/);

@@ -54,11 +54,11 @@ export function lockoutOf(application: Application, all: Applications, seen: Obs
   return explainsLoss(application, seen, counted) ? counted : NONE;
 }
 
-/** A refusal at a rate that did no harm counts only after a longer loss, and one without any name only after a longer stop. */
+/** A refusal at a rate that did no harm counts only after a longer and deep loss, and one without any name only after a longer stop. */
 function hasWaitedFor(refusal: string, application: Application, seen: Observation): boolean {
   const { pause, slowed } = application;
   const { user, database } = parseRefusal(refusal);
-  if (user !== '') return (pause?.length ?? slowed) >= STOPPED.pause;
+  if (user !== '') return (pause?.length ?? slowed) >= STOPPED.pause && dipOf(application, seen) >= SLOWED.deepDip;
   return database !== '' || (hasStopped(application, seen) && (pause?.length ?? 0) >= STOPPED.pause);
 }
 
