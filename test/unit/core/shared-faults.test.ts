@@ -292,10 +292,15 @@ describe('a standby that is asked', () => {
   const far = at(1_000_000);
   const caughtUp = standby({ ...STREAMING, receivedLsn: far, replayedLsn: far });
   const behind = standby({ ...STREAMING, receivedLsn: far });
-  const asked = (kind: CheckKind, postgres: LocalPostgres, xlogLocation = far) => {
+  const asked = (
+    kind: CheckKind,
+    postgres: LocalPostgres,
+    xlogLocation = far,
+    { mem = memory(), nowMs = NOW_MS } = {},
+  ) => {
     const kornak = { protocol: 1, can: CAN, successorCheck: { id: 7, kind } };
     const leader = member('b', { role: 'primary', xlogLocation, kornak });
-    return decide(observation({ postgres, cluster: view({ leader: leaderKey('b'), members: [leader] }) }), memory());
+    return decide(observation({ postgres, nowMs, cluster: view({ leader: leaderKey('b'), members: [leader] }) }), mem);
   };
 
   test.for([
@@ -321,6 +326,16 @@ describe('a standby that is asked', () => {
     const kind = published(lead(SHAREABLE['a refused login'], {}))?.successorCheck?.kind ?? 'space';
     const servers = [withServer(caughtUp, { rejects: true }), withServer(caughtUp, { freeAtLsn: far })];
     expect(servers.map((each) => published(asked(kind, each))?.passedCheck)).toEqual([undefined, 7]);
+  });
+
+  test('passes 10 s after its own machine has recovered, so that a leader that recovers too stays', () => {
+    const healthy = withServer(caughtUp, { freeAtLsn: far });
+    const shared = asked('sessions', failing(caughtUp, 'machine'));
+    const recovered = asked('sessions', healthy, far, { mem: shared.memory, nowMs: NOW_MS + 9_000 });
+    const after = (ms: number) =>
+      asked('sessions', healthy, far, { mem: recovered.memory, nowMs: NOW_MS + 9_000 + ms });
+    const answers = [recovered, after(9_000), after(10_000)].map((each) => published(each)?.passedCheck);
+    expect(answers).toEqual([undefined, undefined, 7]);
   });
 
   test('counts its locks only for a check of sessions', () => {

@@ -3,7 +3,7 @@ import { changed } from '../../basics/changed.ts';
 import { leaderMember } from '../../layout/decode-cluster.ts';
 import { LSN_ZERO, maxLsn } from '../../model/lsn.ts';
 import type { Memory } from '../../model/memory.ts';
-import type { LinkWatch } from '../../model/memory/server.ts';
+import type { LinkWatch, OpenCheck } from '../../model/memory/server.ts';
 import type { Context } from '../context/context.ts';
 import { linkDoubtOf } from '../questions/leader/broken-link.ts';
 import { lockout } from '../questions/leader/locked-out.ts';
@@ -42,13 +42,25 @@ export function noteAskedCheck(ctx: Context): Memory['askedCheck'] {
   return mem.askedCheck?.kind === kind ? mem.askedCheck : view && { id: view.revision, kind };
 }
 
+function ownMachineFault({
+  mem: { openCheck },
+  obs,
+  nowMs,
+}: Context): Pick<OpenCheck, 'hasMachineFault' | 'recoveredMs'> {
+  const hasMachineFault = obs.postgres.health.server.fault?.kind === 'machine';
+  const hasRecovered = openCheck?.hasMachineFault === true && !hasMachineFault;
+  return { hasMachineFault, recoveredMs: hasRecovered ? nowMs : openCheck?.recoveredMs };
+}
+
 /** Another member's check, with the end of the WAL when this standby first saw it. */
-export function noteOpenCheck({ view, standby, mem, me }: Context): Memory['openCheck'] {
+export function noteOpenCheck(ctx: Context): Memory['openCheck'] {
+  const { view, standby, mem, me } = ctx;
   const leader = view && leaderMember(view);
   const check = leader?.name === me ? undefined : leader?.data.kornak?.successorCheck;
   if (check === undefined || standby === undefined) return undefined;
-  if (mem.openCheck?.id === check.id) return changed(mem.openCheck, check);
-  return { ...check, lsn: maxLsn(standby.receivedLsn, leader?.data.xlogLocation ?? LSN_ZERO) };
+  const latest = { ...check, ...ownMachineFault(ctx) };
+  if (mem.openCheck?.id === check.id) return changed(mem.openCheck, latest);
+  return { ...latest, lsn: maxLsn(standby.receivedLsn, leader?.data.xlogLocation ?? LSN_ZERO) };
 }
 
 export function noteMissedVoters(ctx: Context): Pick<Memory, 'votersMissedMs' | 'votersReplay'> {

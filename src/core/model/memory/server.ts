@@ -18,6 +18,15 @@ export interface Unfit {
   readonly isMachineFault?: true;
 }
 
+/** The leader's check, as a standby follows it. */
+export interface OpenCheck extends SuccessorCheck {
+  /** How far this standby must have replayed to pass. */
+  readonly lsn: Lsn;
+  /** This standby's own machine fails every new session, and when it last stopped doing so. */
+  readonly hasMachineFault: boolean;
+  readonly recoveredMs: number | undefined;
+}
+
 /** The network loses the WAL for every standby. */
 export interface LinkDoubt {
   /** A member that could take over; undefined unless enough synchronous standbys answer. */
@@ -77,8 +86,7 @@ export interface ServerMemory {
   readonly replayResumed: { readonly tries: number; readonly againMs: number } | undefined;
   /** The check that this leader asks its successors for. */
   readonly askedCheck: SuccessorCheck | undefined;
-  /** The leader's check, and how far this standby must have replayed to pass it. */
-  readonly openCheck: (SuccessorCheck & { readonly lsn: Lsn }) | undefined;
+  readonly openCheck: OpenCheck | undefined;
   readonly link: LinkWatch;
 }
 
