@@ -13,28 +13,33 @@ import { ensureDirectory, exists, readIfPresent, removeFile, writeFileIfChanged 
 import { removeTree } from '../../../system/file-tree.ts';
 
 const ASK_MS = 5_000;
+const DIRECTORIES_FILE = 'clone-tablespaces';
+const ENTRIES_FILE = 'clone-entries';
 
 /**
  * Records which WAL and tablespace directories are empty before a clone fills them. An interrupted clone leaves files
- * there that no link in the data directory points to yet, and they would block every later clone.
+ * there that no link in the data directory points to yet, and they would block every later clone. It also records the names at the
+ * top of the source's data directory, because the clone copies all of them.
  */
 export async function noteTablespaces(context: JobContext, from: FollowTarget): Promise<void> {
   const { options, deadline } = context;
-  const tablespaces = await tablespacesAt(options, from, deadline).catch((error: unknown) => {
+  const { tablespaces, entries } = await layoutAt(options, from, deadline).catch((error: unknown) => {
     options.note?.(`could not list the tablespaces of ${from.member}: ${reasonOf(error)}`, 'WARNING');
-    return [];
+    return { tablespaces: [], entries: [] };
   });
   const wal = walDirectory(options.basebackupOptions);
   await clearStaleDirectories(context, wal, tablespaces);
   const empty: string[] = [];
   for (const path of [...wal, ...tablespaces]) if (await isEmptyDirectory(path)) empty.push(path);
-  await write(options, empty);
+  await write(options, DIRECTORIES_FILE, empty);
+  await write(options, ENTRIES_FILE, entries);
 }
 
 /** Removes a directory from the list, because it turned out to hold files that the clone did not write. */
 export async function untrackTablespace(options: PostgresOptions, path: string): Promise<void> {
   await write(
     options,
+    DIRECTORIES_FILE,
     (await notedDirectories(options)).filter((each) => each !== path),
   );
 }
@@ -45,7 +50,7 @@ export async function emptyTablespaces(options: PostgresOptions): Promise<void> 
 }
 
 export async function forgetTablespaces(options: Pick<PostgresOptions, 'stateDir'>): Promise<void> {
-  await removeFile(fileOf(options));
+  for (const file of [DIRECTORIES_FILE, ENTRIES_FILE]) await removeFile(join(options.stateDir, file));
 }
 
 export async function emptyDirectory(path: string, isSpared = isForeignEntry): Promise<void> {
@@ -54,20 +59,26 @@ export async function emptyDirectory(path: string, isSpared = isForeignEntry): P
   for (const name of names) await removeTree(join(path, name));
 }
 
-async function tablespacesAt(
+async function layoutAt(
   options: PostgresOptions,
   from: FollowTarget,
   deadline: Deadline,
-): Promise<readonly string[]> {
+): Promise<{ readonly tablespaces: readonly string[]; readonly entries: readonly string[] }> {
   const place = { ...from.upstream, database: options.database, login: options.superuser };
   const limit = atMost(deadline, ASK_MS);
-  const rows = await withConnection(place, 'tablespaces', limit, (connection) =>
-    connection.query("SELECT pg_tablespace_location(oid) AS path FROM pg_tablespace WHERE spcname !~ '^pg_'", limit),
-  );
-  return rows
+  const { spaces, entries } = await withConnection(place, 'tablespaces', limit, async (connection) => ({
+    spaces: await connection.query(
+      "SELECT pg_tablespace_location(oid) AS path FROM pg_tablespace WHERE spcname !~ '^pg_'",
+      limit,
+    ),
+    // Without these names, an interrupted clone only keeps more files.
+    entries: await connection.query("SELECT pg_ls_dir('.') AS name", limit).catch(() => []),
+  }));
+  const tablespaces = spaces
     .map((row) => String(row['path']))
     .filter((path) => path.startsWith('/'))
     .map((path) => mapped(options.basebackupOptions, path));
+  return { tablespaces, entries: entries.map((row) => String(row['name'])) };
 }
 
 /** The WAL directory in the arguments of initdb or pg_basebackup, if any. */
@@ -90,16 +101,21 @@ function valuesOf(args: readonly string[], name: string): readonly string[] {
 }
 
 export async function notedDirectories(options: PostgresOptions): Promise<readonly string[]> {
-  const text = await readIfPresent(fileOf(options));
-  return (text ?? '').split('\0').filter((path) => path.startsWith('/'));
+  return (await read(options, DIRECTORIES_FILE)).filter((path) => path.startsWith('/'));
 }
 
-async function write(options: PostgresOptions, paths: readonly string[]): Promise<void> {
-  if (paths.length === 0) return forgetTablespaces(options);
-  await ensureDirectory(options.stateDir, options.runAs);
-  await writeFileIfChanged({ path: fileOf(options), mode: 0o600, owner: options.runAs }, paths.join('\0'));
+/** The names at the top of the source's data directory when the clone began. */
+export function notedEntries(options: PostgresOptions): Promise<readonly string[]> {
+  return read(options, ENTRIES_FILE);
 }
 
-function fileOf(options: Pick<PostgresOptions, 'stateDir'>): string {
-  return join(options.stateDir, 'clone-tablespaces');
+async function read({ stateDir }: PostgresOptions, file: string): Promise<readonly string[]> {
+  return (await readIfPresent(join(stateDir, file)))?.split('\0') ?? [];
+}
+
+async function write({ stateDir, runAs }: PostgresOptions, file: string, items: readonly string[]): Promise<void> {
+  const path = join(stateDir, file);
+  if (items.length === 0) return void (await removeFile(path));
+  await ensureDirectory(stateDir, runAs);
+  await writeFileIfChanged({ path, mode: 0o600, owner: runAs }, items.join('\0'));
 }

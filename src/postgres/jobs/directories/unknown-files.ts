@@ -15,7 +15,7 @@ import { type CopyMark, copyMark } from '../../access/data/unfinished-mark.ts';
 import { realPath } from '../../access/processes/find-postmaster.ts';
 import { isForeignEntry } from '../../disk/look.ts';
 import type { JobContext } from '../context/job-context.ts';
-import { notedDirectories } from './clone-tablespaces.ts';
+import { notedDirectories, notedEntries } from './clone-tablespaces.ts';
 
 /** The entries that PostgreSQL, pgBackRest or an agent creates at the top of a data directory. */
 const IN_DATA_DIRECTORY = [
@@ -37,6 +37,8 @@ export async function keepUnknownFiles(context: JobContext): Promise<void> {
   const mark = await copyMark(options);
   if (mark === undefined) return;
   const dataDir = realPath(options.dataDir);
+  // Only a copy that has begun can have written the source's own files, such as certificates or logs.
+  const ofSource = new Set(mark.kind === 'begun' ? await notedEntries(options) : []);
   for (const dir of [dataDir, ...(await notedDirectories(options)).map((path) => realPath(path))]) {
     if (await isEmptyDirectory(dir)) continue;
     const [patterns, isSpared] =
@@ -45,7 +47,7 @@ export async function keepUnknownFiles(context: JobContext): Promise<void> {
         : [IN_LINKED_DIRECTORY, isForeignEntry];
     const unknown: string[] = [];
     for (const name of (await readdir(dir)).filter((each) => !isSpared(each))) {
-      const hasKnownName = patterns.some((pattern) => pattern.test(name));
+      const hasKnownName = patterns.some((pattern) => pattern.test(name)) || (dir === dataDir && ofSource.has(name));
       if (!(await isOwn(context, mark, join(dir, name), hasKnownName))) unknown.push(name);
     }
     if (unknown.length > 0) await moveOut(context, dir, unknown.toSorted());
