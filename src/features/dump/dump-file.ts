@@ -30,6 +30,10 @@ const OVERLAP_CHARS = 64;
 /** Between its objects, such a script changes a setting that the later ones rely on. pg_dump set the path there before 10.3. */
 const SWITCHES = /\nSET (?:SESSION AUTHORIZATION |search_path = .*pg_catalog;)/;
 const TYPE_OR_COMPARISON = /; Type: ([A-Z]+)| IS DISTINCT FROM /g;
+const END = /\n-- PostgreSQL database dump complete\r?\n/;
+/** More than pg_dump writes after `END`. */
+const TRAILER_CHARS_MAX = 1000;
+const STATEMENT_LINE = /^(?!--|\\unrestrict |\s*$)/m;
 const UTF16_MARKS = new Set([0xfffe, 0xfeff]);
 
 /** Throws an Error that says why the file cannot be restored. */
@@ -49,23 +53,35 @@ export async function checkedFile(path: string, signal: AbortSignal): Promise<Du
 
 /** psql would accept a truncated script. */
 async function checkScript(chunks: AsyncIterable<Buffer>): Promise<Omit<DumpFile, 'path' | 'format'>> {
-  let [tail, isDump, isComplete, hasScheduler] = ['\n', false, false, false];
+  let [tail, isDump, hasScheduler] = ['\n', false, false];
+  let trailer: string | undefined;
   let [hasLookup, hasViews] = [false, false];
   const triggers: Triggers = { isInside: false, compare: false, needSettings: false };
   for await (const chunk of chunks) {
     const text = tail + chunk.toString('latin1');
     checkText(text, tail === '\n');
     isDump ||= /\n-- PostgreSQL database dump\r?\n/.test(text);
-    isComplete ||= /\n-- PostgreSQL database dump complete\r?\n/.test(text);
+    trailer = trailerOf(text, tail, trailer);
     hasScheduler ||= text.includes('\n-- Name: pg_cron; Type: EXTENSION;');
     hasLookup ||= text.includes(LOOKUP_HEADING);
     hasViews ||= text.includes('; Type: MATERIALIZED VIEW DATA;');
     noteTriggers(triggers, text);
     tail = text.slice(-OVERLAP_CHARS);
   }
-  if (isDump && !isComplete) throw new Error('it is truncated');
-  const hasComparisons = isDump && triggers.compare && !triggers.needSettings;
+  if (isDump && trailer === undefined) throw new Error('it is truncated');
+  const hasComparisons = isDump && triggers.compare && !triggers.needSettings && !hasStatements(trailer);
   return { isDump, hasScheduler, hasLookup, hasViews, hasComparisons };
+}
+
+/** The start of what follows the end of the first dump. `text` repeats `tail`, which came before. */
+function trailerOf(text: string, tail: string, before: string | undefined): string | undefined {
+  const trailer = before === undefined ? text.split(END)[1] : before + text.slice(tail.length);
+  return trailer?.slice(0, TRAILER_CHARS_MAX);
+}
+
+/** Statements that somebody has appended may rely on the triggers, or end a transaction. */
+function hasStatements(trailer = ''): boolean {
+  return trailer.length === TRAILER_CHARS_MAX || STATEMENT_LINE.test(trailer);
 }
 
 function noteTriggers(triggers: Triggers, text: string): void {

@@ -21,7 +21,7 @@ import type { Query } from '../feature.ts';
 import { selectRow } from '../query.ts';
 import { dropChecks } from './exclusions/checks.ts';
 import { type Exclusions, exclusionsOf } from './exclusions/choose.ts';
-import { refreshAsReader } from './reader.ts';
+import { refreshWithReader } from './reader.ts';
 import { usageError } from './request.ts';
 import { viewsIn } from './script.ts';
 import { type CarriedSettings, type DumpedSettings, dumpedSettings, functionPath } from './settings.ts';
@@ -52,6 +52,7 @@ export interface Restored extends Outcome {
 }
 
 export const JOBS = 2;
+const READS_LARGE_OBJECT = /\b(lo_get|lo_open|pg_largeobject)/i;
 
 /** The filled materialized views that read a table whose policies bind the reader. What their functions read is unknown. */
 const FILTERED_VIEWS = `with recursive reads(view, relation, reader) as (
@@ -110,15 +111,18 @@ export async function prepareForRows(
   return fixed;
 }
 
-/** Large objects load beside the tables. */
+/** Large objects load beside the tables, or before them if a check or a generated column may read one. */
 function loadRows(load: Load): Promise<void> {
   const { target, entries } = load;
   const rows = entries.filter((entry) => entry.section === 'data' && entry !== LARGE_OBJECTS);
   const loadTables = async (own: Load): Promise<void> => {
     for (const part of inLevels(entries, rows)) await restoreInParallel(own, part);
   };
-  const items = entries.includes(LARGE_OBJECTS) ? [loadTables, restoreLargeObjects] : [loadTables];
-  return inParallel(target, { items, jobs: items.length }, async (worker, queue) => {
+  const items = entries.includes(LARGE_OBJECTS) ? [restoreLargeObjects, loadTables] : [loadTables];
+  const areRead = entries.some(
+    ({ type, sql }) => /^(TABLE|DOMAIN|FUNCTION)$/.test(type) && READS_LARGE_OBJECT.test(sql),
+  );
+  return inParallel(target, { items, jobs: areRead ? 1 : items.length }, async (worker, queue) => {
     for (const work of queue) await work({ ...load, target: worker });
   });
 }
@@ -146,7 +150,7 @@ export async function loadArchive(load: Load, dump: OpenDump, settings: CarriedS
   return { views, unfinished, notes: [...pathNotes(fixed), ...settings.notes, ...refused] };
 }
 
-/** Run it once the views have their final owners, and those have their rights. A superuser's session gives a `reader`: see `refreshAsReader`. */
+/** Run it once the views have their final owners, and those have their rights. A superuser's session gives a `reader`: see `refreshWithReader`. */
 export async function fillViews(
   here: Query,
   { settings }: OpenDump,
@@ -154,9 +158,10 @@ export async function fillViews(
   reader?: string,
 ): Promise<Outcome> {
   const path = settings.searchPath.join(', ');
-  const first = await refreshViews(here, loaded.views, path);
   const { unfilled, notes } =
-    reader === undefined ? { unfilled: first, notes: [] } : await refreshAsReader(here, first, path, reader);
+    reader === undefined
+      ? { unfilled: await refreshViews(here, loaded.views, path), notes: [] }
+      : await refreshWithReader(here, loaded.views, path, reader);
   const filtered = ifAny(
     (await here(FILTERED_VIEWS)).map(({ name }) => String(name)),
     (names) =>

@@ -3,7 +3,8 @@
 import { identifier } from '../../core/model/sql-quote.ts';
 import type { Query } from '../feature.ts';
 import { chunksOf, ifAny } from '../import/lists.ts';
-import { NOT_POPULATED, refreshViews, type UnfilledView } from '../import/load/views.ts';
+import { RESTRICTS_REFRESH_SINCE } from '../import/load/search-path.ts';
+import { isUntrusted, NOT_POPULATED, refreshViews, type UnfilledView } from '../import/load/views.ts';
 import { selectRows } from '../query.ts';
 
 interface OwnedView {
@@ -21,6 +22,17 @@ const NAME_ERRORS = '42';
 const GRANTS_PER_COMMIT = 200;
 const OF_SUPERUSERS = `select view, rolname as owner from unnest($1::text[]) view
   join pg_class c on c.oid = to_regclass(view) join pg_roles r on r.oid = relowner where rolsuper`;
+/**
+ * The views in $1 that look up names while they run, themselves or through plain views. Without the path, they may give other rows
+ * instead of an error: = on citext becomes that of text. It leaves out those that may show a superuser more than the reader.
+ */
+const LOOKING_UP = String.raw`with recursive reads(view, relation) as (
+    select view, to_regclass(view)::oid from unnest($1::text[]) view where current_setting('server_version_num')::int / 10000 < ${RESTRICTS_REFRESH_SINCE}
+    union select view, c.oid from reads join pg_rewrite w on ev_class = relation join pg_depend on (classid, objid) = (w.tableoid, w.oid)
+      join pg_class c on (c.tableoid, c.oid) = (refclassid, refobjid) where relkind = 'v')
+  select view from reads, pg_get_viewdef(relation) definition group by view
+  having bool_or(definition ~* '\m(ts_stat|ts_rewrite|query_to_xml\w*|crosstab\d?|connectby|to_reg\w+|current_schemas?)"?\(|\mcurrent_schema\M')
+    and not bool_or(definition ~* '\m(pg_|information_schema|has_\w+_privilege|(current|session)_(user|role))')`;
 /** It gets no function that could do more than the role itself. */
 const GRANTS = `with own as (select oid from pg_namespace where nspname !~ '^(pg_|information_schema$)')
   select format('GRANT %s TO %I', privilege, $1::name) as statement from (
@@ -42,39 +54,52 @@ function ownerStatement(view: string, owner: string): string {
 }
 
 /**
- * `first` has the views that `refreshViews` has left empty. The superuser has tried first, because it may see more in the catalogs.
- * `reader` is the name of the scratch database, so that the role is dropped with that database if the restore fails or is killed.
+ * The superuser tries a view first, because it may see more in the catalogs, unless the view looks up names. If one of the two fails,
+ * the other tries. `reader` is the name of the scratch database, so that the role is dropped with that if the restore fails or is killed.
  */
-export async function refreshAsReader(
+export async function refreshWithReader(
   here: Query,
-  first: readonly UnfilledView[],
+  names: readonly string[],
   searchPath: string,
   reader: string,
 ): Promise<Refreshed> {
-  const lacksPath = (views: readonly UnfilledView[]): Promise<readonly OwnedView[]> =>
-    selectRows<OwnedView>(here, OF_SUPERUSERS, [
-      views.flatMap(({ view, error }) => (error.code?.startsWith(NAME_ERRORS) === true ? view : [])),
-    ]);
-  let [unfilled, next] = [first, await lacksPath(first)];
-  if (next.length === 0) return { unfilled, notes: [] };
-  await createReader(here, reader);
-  const lent: OwnedView[] = [];
-  // A view that reads one of these may turn out to need the path too.
-  for (; next.length > 0; next = await lacksPath(unfilled)) {
-    lent.push(...next);
-    for (const { view } of next) await here(ownerStatement(view, reader));
-    const names = new Set(next.map(({ view }) => view));
-    const isRetried = ({ view, error }: UnfilledView): boolean => names.has(view) || error.code === NOT_POPULATED;
-    const retried = unfilled.filter(isRetried).map(({ view }) => view);
-    unfilled = [...unfilled.filter((it) => !isRetried(it)), ...(await refreshViews(here, retried, searchPath))];
+  const owners = new Map((await selectRows<OwnedView>(here, OF_SUPERUSERS, [names])).map((it) => [it.view, it.owner]));
+  const [lent, retried] = [new Set<string>(), new Set<string>()];
+  let hasReader = false;
+  const swapOwner = async (view: string): Promise<void> => {
+    if (!hasReader) await createReader(here, reader);
+    hasReader = true;
+    if (lent.delete(view)) return void (await here(ownerStatement(view, owners.get(view) ?? '')));
+    await here(ownerStatement(view, reader));
+    lent.add(view);
+  };
+  const needsOther = ({ view, error: { code = '' } }: UnfilledView): boolean =>
+    owners.has(view) && !retried.has(view) && (lent.has(view) ? code !== NOT_POPULATED : code.startsWith(NAME_ERRORS));
+
+  if (owners.size > 0 && (await isUntrusted(here, searchPath)))
+    for (const { view } of await here(LOOKING_UP, [[...owners.keys()]])) await swapOwner(String(view));
+  let unfilled = await refreshViews(here, names, searchPath);
+  // A view that reads one of these may turn out to need the other role too.
+  for (let next = unfilled.filter(needsOther); next.length > 0; next = unfilled.filter(needsOther)) {
+    const again = new Set(
+      unfilled.filter((it) => needsOther(it) || it.error.code === NOT_POPULATED).map(({ view }) => view),
+    );
+    for (const { view } of next) {
+      retried.add(view);
+      await swapOwner(view);
+    }
+    unfilled = [
+      ...unfilled.filter(({ view }) => !again.has(view)),
+      ...(await refreshViews(here, [...again], searchPath)),
+    ];
   }
-  for (const { view, owner } of lent) await here(ownerStatement(view, owner));
-  await here(`DROP OWNED BY ${identifier(reader)}; DROP ROLE ${identifier(reader)}`);
   const empty = new Set(unfilled.map(({ view }) => view));
   const notes = ifAny(
-    lent.flatMap(({ view }) => (empty.has(view) ? [] : view)),
-    (names) =>
-      `these materialized views of a superuser need the application's search_path, so a role that can only read has filled them: ${names}`,
+    [...lent].filter((view) => !empty.has(view)),
+    (list) =>
+      `these materialized views of a superuser may need the application's search_path, so a role that can only read has filled them: ${list}`,
   );
+  for (const view of lent) await swapOwner(view);
+  if (hasReader) await here(`DROP OWNED BY ${identifier(reader)}; DROP ROLE ${identifier(reader)}`);
   return { unfilled, notes };
 }

@@ -36,7 +36,6 @@ import { type DumpRestoreRequest, withPlainName } from './request.ts';
 import { releaseOutcome } from './returned-roles.ts';
 import { schedulerEntries } from './scheduler.ts';
 import { createScratch, dropScratches, newScratchName } from './scratch.ts';
-import { functionPath } from './settings.ts';
 import { sourceOf } from './source.ts';
 import { type DumpRestored, WARNING_PREFIX } from './status.ts';
 import { countRows, type Relation } from './table/parts.ts';
@@ -150,11 +149,7 @@ async function completeViews(job: Job, loaded: Loaded): Promise<Outcome> {
     await query(`${SESSION}; RESET track_activities`);
     return fillViews(query, job.dump, { ...loaded, notes: [...notes, ...loaded.notes] }, scratch);
   };
-  const paths = await asSuperuser(
-    job.target,
-    (query) => readViewPaths(query, functionPath(job.dump.settings)),
-    scratch,
-  );
+  const paths = await asSuperuser(job.target, (query) => readViewPaths(query, job.dump.settings.searchPath), scratch);
   await fixPaths(job.target, scratch, paths);
   const outcome = await asSuperuser(job.target, fill, scratch);
   await fixPaths(job.target, scratch, paths, resetStatement);

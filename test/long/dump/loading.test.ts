@@ -185,3 +185,13 @@ describeVersions([13, 15, 18], 'on PostgreSQL %i', (version) => {
     expect(await notesOf({ as: 'staging', owner: 'stage' })).toMatch(/left out .*cached.*latest/);
   });
 });
+
+test('a check finds the large objects that it reads', async () => {
+  const { server, restore, source } = await start(
+    15,
+    `create table scans (image oid check (length(lo_get(image)) > 0));
+    select lo_from_bytea(n, 'x') from generate_series(20001, 22000) n; insert into scans values (22000)`,
+  );
+  await restore({ ...source, as: 'copy' });
+  expect(await server.sql('select length(lo_get(image)) as value from scans', 'copy')).toBe('1');
+});

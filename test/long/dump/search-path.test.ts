@@ -1,5 +1,5 @@
 // Which functions keep a search path after a restore, and which path a superuser's session gets.
-import { readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { LEFTOVERS } from '../../support/imports.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
@@ -120,6 +120,32 @@ test('such a trigger also returns from a plain SQL file', async () => {
   }
 });
 
+const COMPARING_TRIGGER = `create extension citext; create table notes as select 'a' as body;
+  create function changed() returns trigger language plpgsql as 'begin return new; end';
+  create trigger changed after update on notes for each row when (old.body is distinct from new.body) execute function changed()`;
+
+test('statements that were appended to a plain SQL file find such a trigger', async () => {
+  const { server, as, restore } = await startWithDatabase(15);
+  await as('app', 'shop', `${COMPARING_TRIGGER}; alter table notes enable row level security`);
+  const file = `${server.dir}/shop.sql`;
+  await server.run('pg_dump', '-f', file, 'shop');
+  appendFileSync(file, 'ALTER TABLE public.notes DISABLE TRIGGER USER;\n');
+  await restore({ file, as: 'copy' });
+  expect(await server.sql('select tgenabled as value from pg_trigger', 'copy')).toBe('D');
+});
+
+test('a table with such a trigger returns to a database that forbids DROP', async () => {
+  const { server, as, dump, restore } = await startWithDatabase(15);
+  await as('app', 'shop', COMPARING_TRIGGER);
+  const source = { dump: await dump('shop'), database: 'shop' };
+  await server.sql(
+    `drop table notes; create function refuse() returns event_trigger language plpgsql as $$begin raise 'forbidden'; end$$;
+    create event trigger refuse on sql_drop execute function refuse()`,
+    'shop',
+  );
+  expect(await restore({ ...source, table: 'notes', as: 'notes' })).toMatchObject({ rows: 1 });
+});
+
 test("a superuser's materialized view is filled without what another role has put into the path", async () => {
   const { server, as, dump, restore } = await startWithDatabase(15);
   await as(
@@ -163,6 +189,55 @@ describeVersions([13, 15], 'on PostgreSQL %i', (version) => {
     expect(await definitionsOf(server, 'copy')).toEqual(await definitionsOf(server, 'shop'));
     expect(await server.sql(LEFTOVERS)).toBe('0');
   });
+});
+
+test('the functions of a materialized view find the same tables as in the original', async () => {
+  const { server, as, dump, restore } = await startWithDatabase(15);
+  await as(
+    'app',
+    'shop',
+    `create table orders as select 1 as id; create schema tenant; create table tenant.orders as select generate_series(1, 7) as id;
+    create function total() returns bigint language sql as 'select count(*) from orders';
+    create function tenant.own() returns bigint language sql set search_path = tenant as 'select public.total()';
+    create function tenant.shared() returns bigint language sql as 'select count(*) from orders'`,
+  );
+  await server.sql("create materialized view totals as select tenant.own() || ' ' || tenant.shared() as value", 'shop');
+  await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
+  expect(await server.sql('table totals', 'copy')).toBe('7 1');
+});
+
+test("a materialized view gets the application's path although its owner may not use its schema", async () => {
+  const { server, dump, restore } = await startWithDatabase(15);
+  await server.sql(
+    `create role analyst; create table notes as select 'red'::tsvector as words; grant select on notes to analyst;
+    create schema closed; grant usage on schema closed to app; alter database shop set search_path = closed, public;
+    create materialized view closed.words as select concat_ws(' ', word, current_user, current_schema) as value from ts_stat('table notes');
+    alter materialized view closed.words owner to analyst`,
+    'shop',
+  );
+  await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
+  expect(await server.sql('table closed.words', 'copy')).toBe('red analyst public');
+  expect(await definitionsOf(server, 'copy')).toEqual(await definitionsOf(server, 'shop'));
+  expect(await server.sql("select count(*) as value from pg_roles where rolname ~ 'deputy'")).toBe('0');
+});
+
+test("a query in a string keeps its meaning in a superuser's materialized view, and its rights if it needs no path", async () => {
+  const { server, as, dump, restore } = await startWithDatabase(15);
+  await as('app', 'shop', "create extension citext; create table people as select 'Ann'::citext as name");
+  await server.sql(
+    `create view matches as select count(*) from ts_stat($$select 'a'::tsvector from public.people where name = 'ann'$$);
+    create materialized view found as table matches; create materialized view later as table found;
+    create materialized view named as select to_regclass('people') is not null;
+    create function roles() returns bool language sql as 'select count(*) > 0 from pg_authid';
+    create materialized view privileged as select roles() from ts_stat($$select 'a'::tsvector$$);
+    create materialized view caller as select current_user from ts_stat($$select 'a'::tsvector$$)`,
+    'shop',
+  );
+  await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
+  const contents = "select concat_ws(' ', (table later), (table named), (table privileged), (table caller)) as value";
+  expect(await server.sql(contents, 'copy')).toBe('1 t t postgres');
+  expect(await definitionsOf(server, 'copy')).toEqual(await definitionsOf(server, 'shop'));
+  expect(await server.sql(LEFTOVERS)).toBe('0');
 });
 
 test("a superuser's materialized view that no path can fill is reported, and keeps its owner", async () => {

@@ -23,10 +23,11 @@ import { cutTies, detachPartition, isIndex, qualified, type Relation, renamePart
 const DEFINED = new RegExp(`^CREATE (?:CONSTRAINT )?(TRIGGER|POLICY) ${NAME} (?:.*? )?ON ${NAME}\\.${NAME}`);
 const STATISTICS = `SELECT s.oid, nspname AS schema, stxname AS name FROM pg_statistic_ext s
   JOIN pg_namespace n ON n.oid = stxnamespace WHERE stxrelid = ANY ($1)`;
-const STATISTICS_SQL = `SELECT format('%s; ALTER STATISTICS %2$s OWNER TO %3$s; ALTER STATISTICS %2$s SET STATISTICS %4$s; COMMENT ON STATISTICS %2$s IS %5$L;',
-    pg_get_statisticsobjdef(oid), format('%s.%I', stxnamespace::regnamespace, stxname), stxowner::regrole, coalesce(stxstattarget, -1),
-    obj_description(oid, 'pg_statistic_ext')) AS create, format('DROP STATISTICS %s.%I', stxnamespace::regnamespace, stxname) AS drop
-  FROM pg_statistic_ext WHERE stxrelid = ANY ($1)`;
+/** PostgreSQL 12 has no stxstattarget. */
+const STATISTICS_SQL = `SELECT format('%s; ALTER STATISTICS %2$s OWNER TO %3$s; %4$s COMMENT ON STATISTICS %2$s IS %5$L;',
+    pg_get_statisticsobjdef(s.oid), name, stxowner::regrole, 'ALTER STATISTICS ' || name || ' SET STATISTICS ' || (to_jsonb(s) ->> 'stxstattarget') || ';',
+    obj_description(s.oid, 'pg_statistic_ext')) AS create, 'DROP STATISTICS ' || name AS drop
+  FROM pg_statistic_ext s, format('%s.%I', stxnamespace::regnamespace, stxname) name WHERE stxrelid = ANY ($1)`;
 
 /** The entries of the scratch database, or of the tables that `options` selects. */
 export async function scratchDefinitions(job: Job, options: readonly string[]): Promise<Entries> {
@@ -144,12 +145,17 @@ async function takeComparisons(job: Job, selection: readonly string[]): Promise<
       await query(`DROP ${kind} ${name} ON ${schema}.${table}`);
   });
   return [
-    operators.borrow,
+    withoutEventTriggers(operators.borrow),
     `SET search_path = ${OPERATOR_SCHEMA};`,
     ...withDependents(entries, taken).map(({ sql }) => operators.adjust(sql)),
     "SET search_path = '';",
-    operators.giveBack,
+    withoutEventTriggers(operators.giveBack),
   ];
+}
+
+/** An event trigger of the live database may forbid DROP, or pass each change on to another server. */
+function withoutEventTriggers(statements: string): string {
+  return `SET session_replication_role = replica;\n${statements}\nRESET session_replication_role;`;
 }
 
 /** Finds the entry whose statement psql has echoed after its error. */

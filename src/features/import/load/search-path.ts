@@ -10,7 +10,7 @@ import { extensionOf } from '../source/survey.ts';
 import { asSuperuser, type Primary } from '../target.ts';
 import type { Entries } from './archive.ts';
 import { type Body, INTEGER_ARRAY, type Named, pathFinder, type TypeLink } from './name-lookup.ts';
-import { OWNER_CAN_REFRESH } from './views.ts';
+import { OF_SUPERUSER } from './views.ts';
 
 /** `name` is the function's signature. */
 export interface FixedPath extends SourceObject {
@@ -53,18 +53,18 @@ const ROUTINES = `select p.tableoid || ' ' || p.oid as id, p.oid::regprocedure::
     and not exists (select from unnest(proconfig) setting where setting like 'search_path=%')`;
 
 /**
- * What indexes, partition keys and statistics call, with $1 also materialized views, and with $2 generated columns and checks. An
+ * What indexes, partition keys and statistics call, with $1 also the materialized `views`, and with $2 generated columns and checks. An
  * index accepts a function that is not immutable only by inlining it, which a fixed path would prevent. To skip
  * partitions or the branches of a union, the planner also looks into the checks of the tables that a view reads.
  */
-const EVALUATED = `with recursive viewed(id) as (
-    select oid from pg_class where relkind = 'm' and $1
+const evaluatedSql = (views = 'true'): string => `with recursive viewed(id) as (
+    select oid from pg_class where relkind = 'm' and $1 and ${views}
     union select more.* from viewed v, lateral (
       select refobjid from pg_rewrite r join pg_depend on (classid, objid) = (r.tableoid, r.oid)
         where ev_class = v.id and ev_type = '1' and refclassid = 'pg_class'::regclass
       union all select inhrelid from pg_inherits where inhparent = v.id) more),
   used(classid, objid) as (
-    select tableoid, oid from pg_class where oid >= 16384 and (relkind in ('p', 'i', 'I') or relkind = 'm' and $1 or relkind = 'r' and $2)
+    select tableoid, oid from pg_class where oid >= 16384 and (relkind in ('p', 'i', 'I') or relkind = 'm' and $1 and ${views} or relkind = 'r' and $2)
     union select tableoid, oid from pg_constraint where contype = 'c' and ($2 or conrelid in (select id from viewed))
     union select tableoid, oid from pg_statistic_ext
     union select d.tableoid, d.oid from pg_attrdef d join pg_attribute on (attrelid, attnum) = (adrelid, adnum) where attgenerated <> '' and $2
@@ -144,7 +144,7 @@ export async function readFixedPaths(
   { writes, refreshes }: Evaluation,
   omittedSchemas: readonly string[] = [],
 ): Promise<readonly FixedPath[]> {
-  const evaluated = await selectRows<{ id: string; isIndexed: boolean }>(query, EVALUATED, [refreshes, writes]);
+  const evaluated = await selectRows<{ id: string; isIndexed: boolean }>(query, evaluatedSql(), [refreshes, writes]);
   if (evaluated.length === 0) return [];
   const isIndexed = new Map(evaluated.map((it) => [it.id, it.isIndexed]));
   const routines = await selectRows<Routine>(query, `${ROUTINES} order by name`, [[]]);
@@ -155,15 +155,25 @@ export async function readFixedPaths(
   return needingPath(query, { routines, candidates }, searchPath);
 }
 
-/** The functions that need a path for the time in which a superuser fills the materialized views. See `refreshViews`. */
+/**
+ * The functions that need a path for the time in which a superuser fills its materialized views. See `refreshViews`. The path
+ * stands in for the session's, so it starts with that. The functions that they call get none, because other callers may set their own.
+ */
 export async function readViewPaths(query: Query, searchPath: readonly string[]): Promise<readonly FixedPath[]> {
-  const views = await query(`select from pg_class where relkind = 'm' and not (${OWNER_CAN_REFRESH})`);
+  const views = await query(`select from pg_class where relkind = 'm' and ${OF_SUPERUSER}`);
   if (views.length === 0) return [];
-  // A function can reach another one through a view that only its text names.
-  const evaluated = await selectRows<{ id: string; isIndexed: boolean }>(query, EVALUATED, [false, false]);
-  const indexed = new Set(evaluated.flatMap(({ id, isIndexed }) => (isIndexed ? id : [])));
+  const evaluated = await selectRows<{ id: string; isIndexed: boolean }>(query, evaluatedSql(OF_SUPERUSER), [
+    true,
+    false,
+  ]);
+  const called = new Set(evaluated.flatMap(({ id, isIndexed }) => (isIndexed ? [] : id)));
   const routines = await selectRows<Routine>(query, ROUTINES, [[]]);
-  return needingPath(query, { routines, candidates: routines.filter(({ id }) => !indexed.has(id)) }, searchPath);
+  const needing = await needingPath(
+    query,
+    { routines, candidates: routines.filter(({ id }) => called.has(id)) },
+    searchPath,
+  );
+  return needing.map((it) => ({ ...it, path: [...searchPath, it.path].join(', ') }));
 }
 
 /** The functions that may need a path while these entries are loaded. The catalog cannot say yet which of them the tables will use. */
