@@ -202,8 +202,10 @@ test('the functions of a materialized view find the same tables as in the origin
     create function tenant.shared() returns bigint language sql as 'select count(*) from orders'`,
   );
   await server.sql("create materialized view totals as select tenant.own() || ' ' || tenant.shared() as value", 'shop');
+  await server.sql('create materialized view direct as select total() as value', 'shop');
   await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
   expect(await server.sql('table totals', 'copy')).toBe('7 1');
+  expect(await server.sql('table direct', 'copy')).toBe('1');
 });
 
 test("a materialized view gets the application's path although its owner may not use its schema", async () => {

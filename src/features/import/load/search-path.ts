@@ -9,6 +9,7 @@ import { SCHEMAS } from '../source/signature.ts';
 import { extensionOf } from '../source/survey.ts';
 import { asSuperuser, type Primary } from '../target.ts';
 import type { Entries } from './archive.ts';
+import { mentionsIn } from './function-text.ts';
 import { type Body, INTEGER_ARRAY, type Named, pathFinder, type TypeLink } from './name-lookup.ts';
 import { OF_SUPERUSER } from './views.ts';
 
@@ -155,24 +156,28 @@ export async function readFixedPaths(
   return needingPath(query, { routines, candidates }, searchPath);
 }
 
+/** The names that functions with a path of their own mention. What they call must inherit that path. */
+async function namedWithOwnPath(query: Query): Promise<ReadonlySet<string>> {
+  const bodies = await query(`select distinct prosrc from pg_proc
+    where oid >= 16384 and exists (select from unnest(proconfig) setting where setting like 'search_path=%')`);
+  const mentions = bodies.map(({ prosrc }) => mentionsIn(String(prosrc), []));
+  return new Set(mentions.flatMap(({ bare, qualified }) => [...bare, ...qualified.map(({ name }) => name)]));
+}
+
 /**
  * The functions that need a path for the time in which a superuser fills its materialized views. See `refreshViews`. The path
- * stands in for the session's, so it starts with that. The functions that they call get none, because other callers may set their own.
+ * stands in for the session's, so it starts with that, and the functions that they call inherit it.
  */
 export async function readViewPaths(query: Query, searchPath: readonly string[]): Promise<readonly FixedPath[]> {
   const views = await query(`select from pg_class where relkind = 'm' and ${OF_SUPERUSER}`);
   if (views.length === 0) return [];
-  const evaluated = await selectRows<{ id: string; isIndexed: boolean }>(query, evaluatedSql(OF_SUPERUSER), [
-    true,
-    false,
-  ]);
+  const text = evaluatedSql(OF_SUPERUSER);
+  const evaluated = await selectRows<{ id: string; isIndexed: boolean }>(query, text, [true, false]);
   const called = new Set(evaluated.flatMap(({ id, isIndexed }) => (isIndexed ? [] : id)));
+  const inheriting = await namedWithOwnPath(query);
   const routines = await selectRows<Routine>(query, ROUTINES, [[]]);
-  const needing = await needingPath(
-    query,
-    { routines, candidates: routines.filter(({ id }) => called.has(id)) },
-    searchPath,
-  );
+  const candidates = routines.filter(({ id, bareName }) => called.has(id) && !inheriting.has(`${bareName}(`));
+  const needing = await needingPath(query, { routines, candidates }, searchPath);
   return needing.map((it) => ({ ...it, path: [...searchPath, it.path].join(', ') }));
 }
 
