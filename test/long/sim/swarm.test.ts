@@ -9,7 +9,7 @@ import { NEVER_SIMULATED, SELDOM_SIMULATED } from './never-simulated.ts';
 
 const FIRST_SEEDS = 60;
 /** 130 and 186 found bugs, and the others reach rare rules. */
-const LATER_SEEDS = [71, 77, 80, 84, 85, 91, 130, 186, 212];
+const LATER_SEEDS = [66, 71, 73, 77, 80, 84, 85, 91, 130, 186, 212];
 const SEEDS = FIRST_SEEDS + LATER_SEEDS.length;
 const NO_TIMEOUT = 0;
 const BATCH_SEEDS = 20;
