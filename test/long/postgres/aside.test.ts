@@ -192,7 +192,7 @@ describe('setting data aside', () => {
     const cut = slow.run({ ...copy(), from }, { withinMs: 4_000 });
     await eventually('the tablespace is being filled', () => existsSync(space) && readdirSync(space).length > 0);
     expect(readFileSync(join(slow.options.stateDir, 'clone-tablespaces'), 'utf8')).toBe(space);
-    expect(readFileSync(join(slow.options.stateDir, 'clone-entries'), 'utf8').split('\0')).toContain('PG_VERSION');
+    expect(readFileSync(join(slow.options.stateDir, 'clone-entries.json'), 'utf8')).toContain('"PG_VERSION"');
     expect(await cut).toMatchObject({ kind: 'failed' });
     expect(readdirSync(space)).toEqual([]);
     expect((await slow.observe()).data).toEqual({ kind: 'empty' });

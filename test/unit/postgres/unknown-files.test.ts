@@ -55,7 +55,8 @@ test('files with other names are kept, also in a tablespace, and the log says wh
 test("files with a name that the source's data directory has are part of the copy, unless they are older", async () => {
   const { options, date, write, kept } = member();
   await markUnfinished(options, 'clone');
-  writeFileSync(join(options.stateDir, 'clone-entries'), ['base', 'pglog', 'server.crt'].join('\0'));
+  const names = ['base', 'pglog', 'server.crt'];
+  writeFileSync(join(options.stateDir, 'clone-entries.json'), JSON.stringify({ version: 1, names }));
   write(...HALF_COPY, 'data/pglog/old.log', 'data/server.crt', 'data/letter.txt');
   date('data/server.crt', Date.now() - HOUR_MS);
   expect(await kept()).toEqual(['data/letter.txt', 'data/server.crt']);

@@ -1,5 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { z } from 'zod';
 import type { FollowTarget } from '../../../core/model/job.ts';
 import { isEmptyDirectory } from '../../access/data/data-directory.ts';
 import { atMost, type Deadline } from '../../../system/deadline.ts';
@@ -10,11 +11,13 @@ import type { JobContext } from '../context/job-context.ts';
 import { clearStaleDirectories } from './stale-directories.ts';
 import { withConnection } from '../../access/sql/sql-connection.ts';
 import { ensureDirectory, exists, readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
+import { storedFile } from '../../../system/stored-file.ts';
 import { removeTree } from '../../../system/file-tree.ts';
 
 const ASK_MS = 5_000;
 const DIRECTORIES_FILE = 'clone-tablespaces';
-const ENTRIES_FILE = 'clone-entries';
+const ENTRIES_FILE = 'clone-entries.json';
+const ENTRIES = storedFile({ version: 1, schema: z.object({ names: z.array(z.string()) }), ifUnreadable: 'ignore' });
 
 /**
  * Records which WAL and tablespace directories are empty before a clone fills them. An interrupted clone leaves files
@@ -31,15 +34,15 @@ export async function noteTablespaces(context: JobContext, from: FollowTarget): 
   await clearStaleDirectories(context, wal, tablespaces);
   const empty: string[] = [];
   for (const path of [...wal, ...tablespaces]) if (await isEmptyDirectory(path)) empty.push(path);
-  await write(options, DIRECTORIES_FILE, empty);
-  await write(options, ENTRIES_FILE, entries);
+  await writeDirectories(options, empty);
+  await ensureDirectory(options.stateDir, options.runAs);
+  await ENTRIES.write(join(options.stateDir, ENTRIES_FILE), { names: entries }, options.runAs);
 }
 
 /** Removes a directory from the list, because it turned out to hold files that the clone did not write. */
 export async function untrackTablespace(options: PostgresOptions, path: string): Promise<void> {
-  await write(
+  await writeDirectories(
     options,
-    DIRECTORIES_FILE,
     (await notedDirectories(options)).filter((each) => each !== path),
   );
 }
@@ -72,7 +75,10 @@ async function layoutAt(
       limit,
     ),
     // Without these names, an interrupted clone only keeps more files.
-    entries: await connection.query("SELECT pg_ls_dir('.') AS name", limit).catch(() => []),
+    entries: await connection.query("SELECT pg_ls_dir('.') AS name", limit).catch((error: unknown) => {
+      options.note?.(`could not list the data directory of ${from.member}: ${reasonOf(error)}`, 'WARNING');
+      return [];
+    }),
   }));
   const tablespaces = spaces
     .map((row) => String(row['path']))
@@ -100,22 +106,19 @@ function valuesOf(args: readonly string[], name: string): readonly string[] {
   });
 }
 
-export async function notedDirectories(options: PostgresOptions): Promise<readonly string[]> {
-  return (await read(options, DIRECTORIES_FILE)).filter((path) => path.startsWith('/'));
+export async function notedDirectories({ stateDir }: PostgresOptions): Promise<readonly string[]> {
+  const text = await readIfPresent(join(stateDir, DIRECTORIES_FILE));
+  return (text ?? '').split('\0').filter((path) => path.startsWith('/'));
 }
 
 /** The names at the top of the source's data directory when the clone began. */
-export function notedEntries(options: PostgresOptions): Promise<readonly string[]> {
-  return read(options, ENTRIES_FILE);
+export async function notedEntries({ stateDir }: PostgresOptions): Promise<readonly string[]> {
+  return (await ENTRIES.read(join(stateDir, ENTRIES_FILE)))?.names ?? [];
 }
 
-async function read({ stateDir }: PostgresOptions, file: string): Promise<readonly string[]> {
-  return (await readIfPresent(join(stateDir, file)))?.split('\0') ?? [];
-}
-
-async function write({ stateDir, runAs }: PostgresOptions, file: string, items: readonly string[]): Promise<void> {
-  const path = join(stateDir, file);
-  if (items.length === 0) return void (await removeFile(path));
+async function writeDirectories({ stateDir, runAs }: PostgresOptions, paths: readonly string[]): Promise<void> {
+  const path = join(stateDir, DIRECTORIES_FILE);
+  if (paths.length === 0) return void (await removeFile(path));
   await ensureDirectory(stateDir, runAs);
-  await writeFileIfChanged({ path, mode: 0o600, owner: runAs }, items.join('\0'));
+  await writeFileIfChanged({ path, mode: 0o600, owner: runAs }, paths.join('\0'));
 }
