@@ -21,7 +21,7 @@ import type { Query } from '../feature.ts';
 import { selectRow } from '../query.ts';
 import { dropChecks } from './exclusions/checks.ts';
 import { type Exclusions, exclusionsOf } from './exclusions/choose.ts';
-import { refreshWithReader } from './reader.ts';
+import { type Reader, refreshWithReader } from './reader.ts';
 import { usageError } from './request.ts';
 import { viewsIn } from './script.ts';
 import { type CarriedSettings, type DumpedSettings, dumpedSettings, functionPath } from './settings.ts';
@@ -155,7 +155,7 @@ export async function fillViews(
   here: Query,
   { settings }: OpenDump,
   loaded: Loaded,
-  reader?: string,
+  reader?: Reader,
 ): Promise<Outcome> {
   const path = settings.searchPath.join(', ');
   const { unfilled, notes } =

@@ -145,14 +145,18 @@ async function completeViews(job: Job, loaded: Loaded): Promise<Outcome> {
   if (loaded.views.length === 0) return loaded;
   const { notes } = await settle(job);
   job.task.progress({ phase: 'filling materialized views' });
+  const { fixed, inheriting } = await asSuperuser(
+    job.target,
+    (query) => readViewPaths(query, job.dump.settings.searchPath),
+    scratch,
+  );
   const fill = async (query: Query): Promise<Outcome> => {
     await query(`${SESSION}; RESET track_activities`);
-    return fillViews(query, job.dump, { ...loaded, notes: [...notes, ...loaded.notes] }, scratch);
+    return fillViews(query, job.dump, { ...loaded, notes: [...notes, ...loaded.notes] }, { role: scratch, inheriting });
   };
-  const paths = await asSuperuser(job.target, (query) => readViewPaths(query, job.dump.settings.searchPath), scratch);
-  await fixPaths(job.target, scratch, paths);
+  await fixPaths(job.target, scratch, fixed);
   const outcome = await asSuperuser(job.target, fill, scratch);
-  await fixPaths(job.target, scratch, paths, resetStatement);
+  await fixPaths(job.target, scratch, fixed, resetStatement);
   return outcome;
 }
 

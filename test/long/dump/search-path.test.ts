@@ -235,11 +235,26 @@ test("a query in a string keeps its meaning in a superuser's materialized view, 
     create materialized view caller as select current_user from ts_stat($$select 'a'::tsvector$$)`,
     'shop',
   );
-  await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
+  const { notes } = await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
+  expect(notes?.join()).toMatch(/were filled without it.*: public.caller, public.privileged;/);
   const contents = "select concat_ws(' ', (table later), (table named), (table privileged), (table caller)) as value";
   expect(await server.sql(contents, 'copy')).toBe('1 t t postgres');
   expect(await definitionsOf(server, 'copy')).toEqual(await definitionsOf(server, 'shop'));
   expect(await server.sql(LEFTOVERS)).toBe('0');
+});
+
+test("a superuser's materialized view keeps its meaning if another function with a path calls the same function", async () => {
+  const { server, as, dump, restore } = await startWithDatabase(15);
+  await as(
+    'app',
+    'shop',
+    `create extension citext; create table people as select 'Ann'::citext as name;
+    create function matches() returns bigint language sql as $$select count(*) from public.people where name = 'ann'$$;
+    create function api() returns bigint language sql set search_path = public as 'select matches()'`,
+  );
+  await server.sql('create materialized view found as select matches() as value', 'shop');
+  await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
+  expect(await server.sql('table found', 'copy')).toBe('1');
 });
 
 test("a superuser's materialized view that no path can fill is reported, and keeps its owner", async () => {

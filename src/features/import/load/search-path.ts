@@ -25,6 +25,12 @@ export interface Evaluation {
   readonly refreshes: boolean;
 }
 
+export interface ViewPaths {
+  readonly fixed: readonly FixedPath[];
+  /** The signatures of functions that need a path too, but must inherit that of their other callers. */
+  readonly inheriting: readonly string[];
+}
+
 interface Routine extends SourceObject, Body {
   readonly isImmutable: boolean;
   /** Whether it has an SQL-standard body, whose names are resolved already. The catalog knows what it calls. */
@@ -168,17 +174,21 @@ async function namedWithOwnPath(query: Query): Promise<ReadonlySet<string>> {
  * The functions that need a path for the time in which a superuser fills its materialized views. See `refreshViews`. The path
  * stands in for the session's, so it starts with that, and the functions that they call inherit it.
  */
-export async function readViewPaths(query: Query, searchPath: readonly string[]): Promise<readonly FixedPath[]> {
+export async function readViewPaths(query: Query, searchPath: readonly string[]): Promise<ViewPaths> {
   const views = await query(`select from pg_class where relkind = 'm' and ${OF_SUPERUSER}`);
-  if (views.length === 0) return [];
+  if (views.length === 0) return { fixed: [], inheriting: [] };
   const text = evaluatedSql(OF_SUPERUSER);
   const evaluated = await selectRows<{ id: string; isIndexed: boolean }>(query, text, [true, false]);
   const called = new Set(evaluated.flatMap(({ id, isIndexed }) => (isIndexed ? [] : id)));
-  const inheriting = await namedWithOwnPath(query);
+  const named = await namedWithOwnPath(query);
   const routines = await selectRows<Routine>(query, ROUTINES, [[]]);
-  const candidates = routines.filter(({ id, bareName }) => called.has(id) && !inheriting.has(`${bareName}(`));
+  const candidates = routines.filter(({ id }) => called.has(id));
+  const shared = new Set(candidates.flatMap(({ id, bareName }) => (named.has(`${bareName}(`) ? id : [])));
   const needing = await needingPath(query, { routines, candidates }, searchPath);
-  return needing.map((it) => ({ ...it, path: [...searchPath, it.path].join(', ') }));
+  return {
+    fixed: needing.flatMap((it) => (shared.has(it.id) ? [] : { ...it, path: [...searchPath, it.path].join(', ') })),
+    inheriting: needing.flatMap(({ id, name }) => (shared.has(id) ? name : [])),
+  };
 }
 
 /** The functions that may need a path while these entries are loaded. The catalog cannot say yet which of them the tables will use. */
