@@ -42,14 +42,17 @@ export function repack(source: string, file: string, suffix: string, edit: strin
   return pack(file, stage, { source, suffix });
 }
 
-/** The programs are bound to the libraries in `prefix`, so those keep their path. JIT is left out for its size. */
+/**
+ * The programs are bound to the libraries in `prefix`, so those keep their path. JIT is left out for its size.
+ * The package depends on liblz4 like Debian's own, because setup infers support for lz4 from that.
+ */
 const STAGE_POSTGRES = String.raw`mkdir usr
 tar -c -C "$prefix" --exclude={bitcode,'llvmjit*',man} {lib,share}/postgresql/$major | tar -x -C usr
 tar -c -C / --exclude={postgresql,perl,'libLLVM*','libz3*','libperl*'} ".$(realpath "$prefix")/lib" | tar -x
 dpkg-deb --control "$source" DEBIAN
 rm -f DEBIAN/{md5sums,shlibs,triggers}
 printf '%s\n' "Package: postgresql-$major" "Version: $major.0-1" "Architecture: $(dpkg --print-architecture)" \
-  'Depends: postgresql-common' 'Maintainer: The lab' 'Description: PostgreSQL' > DEBIAN/control`;
+  'Depends: postgresql-common, liblz4-1' 'Maintainer: The lab' 'Description: PostgreSQL' > DEBIAN/control`;
 
 /** Packs the unpacked PostgreSQL in `prefix`, with the maintainer scripts of Debian's package `source`. */
 export function packPostgres(source: string, file: string, major: number, prefix: string): Promise<string> {
