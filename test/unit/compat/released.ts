@@ -11,6 +11,7 @@ export const LATER_RELEASES = [
   '0.8.0',
   '0.9.0',
   '0.10.0',
+  '0.11.0',
 ] as const;
 
 /** A recording of a release. The README beside the files says how each was made. */
