@@ -21,7 +21,7 @@ const ERROR_KINDS = {
   connections: {
     pattern: /^(sorry, too many clients|remaining connection slots|too many connections for)/,
     reason: 'no connection was free',
-    hint: 'Look for a leak or for more instances of the application, and connect through PgBouncer.',
+    hint: 'Look for a leak or for more instances of the application, and connect through PgBouncer. "kornakctl user list" shows whether the user has its own connection limit.',
     isEffect: true,
   },
   // refusals.ts recognizes these.
@@ -55,7 +55,7 @@ const ERROR_KINDS = {
   timeout: {
     pattern: /^(canceling statement due to (statement|lock) timeout|terminating connection due to .*timeout)/,
     reason: 'a timeout expired',
-    hint: 'Look for a statement that became slower, or for a lower timeout.',
+    hint: 'Look for a statement that became slower, or for a lower timeout. "kornakctl user list" shows whether the user has its own, such as statement_timeout.',
     isEffect: true,
   },
   nowait: {
@@ -77,9 +77,15 @@ const ERROR_KINDS = {
     hint: String.raw`Check that the application connects to the primary. If it does, default_transaction_read_only is probably on. In "kornakctl psql", \drds shows it for databases and users: remove it with ALTER DATABASE or ALTER ROLE ... RESET, and run "kornakctl pgbouncer reconnect". "kornakctl show-config" shows it for the cluster.`,
   },
   range: {
-    pattern: /^nextval: reached|^(smallint|integer|bigint) out of range|out of range for type/,
+    pattern: /^nextval: reached|^(smallint|integer|bigint) out of range/,
     reason: 'a sequence or an integer reached its limit',
     hint: 'Change the column and its sequence to bigint. "kornakctl doctor" lists the sequences that are nearly used up.',
+  },
+  large_value: {
+    pattern: /out of range for type/,
+    reason: 'a value was out of range for its type',
+    hint: 'Look for a client that sends wrong values. If they are right, as IDs that have outgrown an integer column are, change the column to bigint.',
+    mayBeRoutine: true,
   },
   wraparound: {
     pattern: /not accepting commands|^multixact "" limit/,
@@ -102,9 +108,10 @@ const ERROR_KINDS = {
     hint: 'Look at work_mem, and for a transaction that locks thousands of tables or partitions.',
   },
   schema: {
-    pattern: /^(column|relation|function|operator|type|schema) .*does not exist|^cached plan must not change/,
+    pattern:
+      /^(column|relation|function|operator|type|schema) .*does not exist|^cached plan must not change|^no schema has been selected/,
     reason: 'the schema did not match the statement',
-    hint: 'Look for a migration or a deployment that came without the other. Complete it, or roll it back.',
+    hint: 'Look for a migration or a deployment that came without the other. Complete it, or roll it back. If the object exists, "kornakctl user list" shows whether the user has its own search_path.',
   },
   prepared: {
     pattern: /^prepared statement .*(does not exist|already exists)/,

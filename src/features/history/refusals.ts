@@ -13,7 +13,7 @@ const REASONS = {
   password: {
     pattern: /^[\w" ]*authentication failed/,
     text: 'authentication failed',
-    hint: 'Give the application the current password of that user, or undo the deploy or the password change. Check that the user still exists, and that its password has not expired.',
+    hint: 'Give the application the current password of that user, or undo the deploy or the password change. "kornakctl user list" shows whether the user still exists, and whether its password has expired.',
   },
   rule: {
     pattern: /^no pg_hba\.conf entry|^pg_hba\.conf rejects|^login rejected|^no authentication method/,

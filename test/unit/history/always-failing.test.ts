@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { statementResults } from '../../../src/features/history/record/failing-statements.ts';
+import { poolRefusalsIn } from '../../../src/features/history/record/pool-refusals.ts';
 import { shapeOf } from '../../../src/features/history/shape.ts';
 import { SLICE_MS } from '../../../src/features/history/tiers.ts';
 import { TroubleWatch } from '../../../src/features/history/trouble/watch.ts';
@@ -19,6 +20,11 @@ const EVENTS: Record<string, (server: Server) => void> = {
   d: (server) => server.fail(ORDER, 1, DUPLICATE),
   D: (server) => server.fail(ORDER, 4, DUPLICATE),
   r: (server) => server.refuse({ user: 'shop', address: '10.0.0.5', cause: 'password', isDirect: true }, 1),
+  b: (server) => [ORDER, { user: 'billing', text: 'invoice' }].forEach((statement) => server.run(statement, 20, 1)),
+  n: (server) => {
+    server.run(ORDER, 20, 1);
+    server.refuse({ user: 'billing', address: '10.0.0.6', cause: 'unknown user' }, 20);
+  },
 };
 
 /** Each event is followed by empty slices, up to `every`. `F` is a failover. Returns `!` for each event that ends with a warning. */
@@ -39,7 +45,9 @@ async function warnings(events: string, every: number) {
     EVENTS[event]?.(server);
     if (event === 'F') [watch] = [newWatch(), server.failOver()];
     for (let slice = 0; slice < every; slice += 1) {
-      const recorded = server.record((at += SLICE_MS), () => ({}));
+      const recorded = server.record((at += SLICE_MS), (line) =>
+        poolRefusalsIn(line, 'pg1', [{ key: 'billing\tshop' }]),
+      );
       await watch.take(recorded.slice, recorded.activity);
     }
     states += watch.breakages?.length ? '!' : '.';
@@ -49,10 +57,11 @@ async function warnings(events: string, every: number) {
 
 test.each([
   ['an hourly statement', HOUR, 'oooooxxxxo', '.......!!.'],
-  ['a job that retries at once', 5 * MINUTE, 'oooooXo', '.....!.'],
+  ['a job that retries at once', 5 * MINUTE, 'oooooXXo', '......!.'],
+  ['old code that fails for 20 s in a deploy', 1, 'OXXX'.padEnd(30), '.'.repeat(30)],
   ['a second outage', 2 * MINUTE, 'OxxxOxxx', '...!...!'],
   ['a failover in the outage', 2 * MINUTE, 'OxxxFxo', '...!!!.'],
-  ['a statement that is no longer sent', 10 * MINUTE, 'OX  ', '.!..'],
+  ['a statement that is no longer sent', 5 * MINUTE, 'OXX   ', '..!!..'],
   ['a new constraint', 2 * MINUTE, 'Oddd', '...!'],
   ['a usual error that now happens every time', MINUTE, 'OdODDDDD', '.......!'],
   ['a small site that is locked out', 3 * MINUTE, 'ooooorrrro', '.......!!.'],
@@ -76,6 +85,15 @@ test('refusals between the bursts of a worker warn once, and again only when a b
   const twice = (burst('').repeat(4) + burst('r'.repeat(8 * MINUTE))).repeat(2);
   expect((await warnings(twice, 1)).states).toMatch(/^\.+!+\.+$/);
   expect((await warnings(twice + burst('r'.repeat(25 * MINUTE)), 1)).states).toMatch(/^\.+!+\.+!+$/);
+});
+
+test('a young service that PgBouncer refuses without its name gets a warning', async () => {
+  const { states, breakages } = await warnings(
+    `${'O'.repeat(30 * MINUTE)}${'b'.repeat(MINUTE)}${'n'.repeat(3 * MINUTE)}`,
+    1,
+  );
+  expect(states).toMatch(/^\.+!{4}$/);
+  expect(breakages).toMatchObject([{ user: 'billing' }]);
 });
 
 test('the warning has the statement, the error and the remedy', async () => {

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import type { Counts, Details } from '../../../src/features/history/details.ts';
+import { errorKindOf } from '../../../src/features/history/error-kinds.ts';
 import type { Series } from '../../../src/features/history/model.ts';
 import { sum, total } from '../../../src/features/history/series.ts';
 import { SLICE_MS } from '../../../src/features/history/tiers.ts';
@@ -23,6 +24,7 @@ interface Load {
 const MINUTE = 6;
 const HOUR = 60 * MINUTE;
 const OWN_TRANSACTIONS = 60;
+const TOO_LARGE = 'value "99999999999" is out of range for type integer';
 
 const shop = (calls = 400, meanMs = 2): QueryUsage[] =>
   ['list', 'cart', 'sell'].map((id) => queryUsage(id, calls, meanMs));
@@ -99,7 +101,7 @@ const uncounted = (transactions: number, requests: number): Load => ({
 test.each<[string, Load, Load, RegExp]>([
   ['timeouts behind a lock', CALM, TIMEOUTS, /^10 requests a second fail, and 10 requests wait/],
   ['the same on a cluster that was idle', IDLE, TIMEOUTS, /^10 requests a second fail/],
-  ['a cold cache', CALM, COLD, /^18 requests wait at a time, while 25% of the usual work gets done$/],
+  ['a cold cache', CALM, COLD, /^18 requests wait at a time$/],
   ['a cold cache without pg_stat_statements', uncounted(1_000, 0.2), uncounted(300, 20), /^20 requests wait/],
   [
     "a queue in the application's pool of five",
@@ -127,6 +129,12 @@ test.each<[string, Load, Load, RegExp]>([
     /^9.9 requests wait/,
   ],
   ['connections that all hang in old transactions', CALM, { ...IDLE, counts: { client_ms: 2e5 } }, /^20 requests wait/],
+  [
+    'IDs that no longer fit into a column',
+    CALM,
+    { queries: shop().slice(0, 2), errors: { [errorKindOf(TOO_LARGE)]: 400 } },
+    /^40 requests/,
+  ],
   [
     'a constraint that fails every order',
     CALM,
@@ -192,6 +200,11 @@ test.each<[string, Load, Load]>([
     },
   ],
   ['a quiet night', CALM, IDLE],
+  [
+    'a visitor who sends a huge number',
+    { queries: shop(30) },
+    { queries: shop(30), errors: { [errorKindOf(TOO_LARGE)]: 10 } },
+  ],
   ['ten times the traffic', CALM, { queries: shop(4_000, 8) }],
   [
     'the usual errors with ten times the traffic',

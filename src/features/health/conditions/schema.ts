@@ -2,6 +2,7 @@
 import { type Condition, type Conditions, type Symptom, wholeCluster } from '../condition.ts';
 import type { InvalidIndex, SchemaFacts } from '../facts/schema-scan.ts';
 import type { SequenceFacts } from '../facts/sequences.ts';
+import { maySequenceExplain } from '../facts/trends.ts';
 import { sqlFix } from '../fixes.ts';
 import type { Snapshot } from '../snapshot.ts';
 
@@ -50,7 +51,9 @@ interface SchemaSymptom extends Symptom {
 
 /** The sequences that explain why requests fail. */
 export function exhaustedSequences(snapshot: Snapshot): readonly Symptom[] {
-  const trouble = snapshot.members.map(({ facts }) => facts?.trends?.trouble).find((it) => it?.error_kind === 'range');
+  const trouble = snapshot.members
+    .map(({ facts }) => facts?.trends?.trouble)
+    .find((it) => it && maySequenceExplain(it));
   if (!trouble) return [];
   const [, named] = /value of sequence "([^"]*)"/.exec(trouble.cause) ?? [];
   const explains = ({ name, percent, own_percent: ownPercent }: SequenceFacts): boolean =>

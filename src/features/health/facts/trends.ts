@@ -39,6 +39,11 @@ const TROUBLE = z.object({
 });
 export type Trouble = Shape<typeof TROUBLE>;
 
+/** Whether a sequence can explain the errors: it is exhausted, or its values no longer fit into a column. */
+export function maySequenceExplain({ error_kind: kind }: Pick<Trouble, 'error_kind'>): boolean {
+  return kind === 'range' || kind === 'large_value';
+}
+
 /** An application that worked without a break has run nothing for at least two minutes. */
 const SILENCE = z.object({
   user: z.string(),

@@ -3,6 +3,7 @@ import { featureSettingsOf } from '../../../config/features/feature-settings.ts'
 import { hostPortText, isLoopback } from '../../../config/values/address.ts';
 import type { FeatureContext } from '../../feature.ts';
 import { schemaScanOf } from '../../health/facts/collect.ts';
+import { maySequenceExplain } from '../../health/facts/trends.ts';
 import { hostOf } from '../../health/topology.ts';
 import { errorText } from '../../query.ts';
 import { clusterLoad } from '../cluster-history.ts';
@@ -20,7 +21,7 @@ export async function explainTrouble(
 ): Promise<Explanation> {
   const explanation = explanationFor(signs, await readHistory(context, period));
   // The remedy for an exhausted sequence comes from a scan that otherwise runs only every few minutes.
-  if (explanation.error_kind === 'range' && context.member) await schemaScanOf(context.member)?.refresh('fresh');
+  if (maySequenceExplain(explanation) && context.member) await schemaScanOf(context.member)?.refresh('fresh');
   return { ...explanation, url: dashboardLink(context, period) };
 }
 

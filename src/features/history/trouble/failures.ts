@@ -41,14 +41,17 @@ type Attempts = Pick<Failure, 'key' | 'kind' | 'message' | 'text' | 'database'> 
   Readonly<{ count: number; isMixed: boolean }>;
 
 const LOGIN = 'login';
-/** A run of this many failures is reported when a deploy or a failover would have ended. */
-const RUN = { count: 3, lengthMs: 2 * MINUTE_MS };
+/**
+ * A run of this many failures is reported when a deploy or a failover would have ended. They must be spread over `spanMs`, because
+ * old code fails briefly in a deploy, and a person repeats a wrong input or password at once.
+ */
+const RUN = { count: 3, lengthMs: 2 * MINUTE_MS, spanMs: MINUTE_MS };
 /** A login waits longer, so that `requests_failing` comes first if it applies. */
 const LOGIN_RUN_MS = 150_000;
-/** It must have worked `successes` times, and fail during `spanMs`. The error is usual once it has passed by itself `runs` times. */
-const FAULT = { successes: 5, spanMs: 0, runs: 5 };
-/** For the errors that healthy applications get too. A user may repeat the same wrong input at once. */
-const ROUTINE = { successes: 20, spanMs: MINUTE_MS, runs: 1 };
+/** It must have worked `successes` times. The error is usual once it has passed by itself `runs` times. */
+const FAULT = { successes: 5, runs: 5 };
+/** For the errors that healthy applications get too. */
+const ROUTINE = { successes: 20, runs: 1 };
 /** A usual error needs a run of `count`, which is also `factor` times its longest. */
 const USUAL = { count: 20, factor: 10 };
 /** A report ends when `gaps` attempts in a row have not been made, within these bounds. A login's outlasts the pause of an hourly job. */
@@ -147,6 +150,7 @@ function judged(failure: Failure, applications: Applications, seen: Observation)
 }
 
 function isLasting({ kind, last_ms: lastMs }: Failure, { since_ms: sinceMs, count }: Run, at: number): boolean {
+  if (lastMs - sinceMs < RUN.spanMs) return false;
   const minMs = kind === LOGIN ? ABANDONED.loginMinMs : ABANDONED.minMs;
   const quietMs = Math.min(ABANDONED.maxMs, Math.max(minMs, (ABANDONED.gaps * (lastMs - sinceMs)) / count));
   return count >= RUN.count && at + SLICE_MS - sinceMs >= RUN.lengthMs && at - lastMs <= quietMs;
@@ -156,15 +160,13 @@ function isLasting({ kind, last_ms: lastMs }: Failure, { since_ms: sinceMs, coun
 function isLoginBroken(failure: Failure, run: Run, applications: Applications, seen: Observation): boolean {
   const lengthMs = seen.at + SLICE_MS - run.since_ms;
   if (failure.successes < FAULT.successes || lengthMs < LOGIN_RUN_MS || lengthMs > ABANDONED.maxMs) return false;
-  // A person may mistype a password a few times, and give up.
-  if (failure.last_ms - run.since_ms < ROUTINE.spanMs) return false;
   const isUsual = failure.longest_run >= RUN.count || failure.runs >= FAULT.runs;
   return !isUsual || run.is_reported || isOverdue(failure.key, failure.text, applications, seen);
 }
 
-function isStatementBroken(failure: Failure, { since_ms: sinceMs, count }: Run): boolean {
+function isStatementBroken(failure: Failure, { count }: Run): boolean {
   const { mayBeRoutine, isEffect } = errorKindNamed(failure.kind);
   const limits = (mayBeRoutine ?? isEffect) ? ROUTINE : FAULT;
   const needed = failure.runs < limits.runs ? RUN.count : Math.max(USUAL.count, USUAL.factor * failure.longest_run);
-  return count >= needed && failure.successes >= limits.successes && failure.last_ms - sinceMs >= limits.spanMs;
+  return count >= needed && failure.successes >= limits.successes;
 }

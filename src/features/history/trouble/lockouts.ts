@@ -96,7 +96,7 @@ export function isOverdue(key: string, refusal: string, all: Applications, seen:
 /** The refusals that may be those of each application, whether or not it has worked lately. A retired user has none. */
 export function refusalsByApplication(all: Applications, seen: Observation): readonly (readonly [string, Series])[] {
   const wanted = hasRefusals(seen) ? all.list.filter((it) => !hasSuccessor(it, all, AGE_MIN)) : [];
-  return wanted.map((it) => [it.key, ownRefusals(it, all, seen)]);
+  return wanted.map(({ key, pause }) => [key, refusalsFor(key, seen.refusals, pause?.is_finished !== true)]);
 }
 
 export function refusalsOf(applications: readonly Pick<Application, 'key'>[], refusals: Series): Series {
@@ -163,7 +163,7 @@ function explainsLoss(application: Application, seen: Observation, refusals: Ser
   return dip >= Math.max(needed, SLOWED.dipFactor * application.usual_dip);
 }
 
-/** A migration or a short job stops by itself, so refusals without a user are not taken for its own. In a new cluster, all are new. */
+/** A migration or a short job stops by itself, so refusals without a user raise no critical alert for it. In a new cluster, all are new. */
 function ownRefusals(application: Application, { list }: Applications, { refusals }: Observation): Series {
   const { key, pause } = application;
   const standing = standingOf(application);

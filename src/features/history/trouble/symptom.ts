@@ -58,7 +58,7 @@ export function symptomIn(reading: Reading, usual: Usual, limits: Limits): Sympt
   ].filter((part) => part !== false);
   if (parts.length === 0) return undefined;
   return {
-    text: `${parts.join(', and ')}${isStalled ? `, while ${Math.round(100 * pace)}% of the usual work gets done` : ''}`,
+    text: parts.join(', and '),
     errors: errorsPerS > 0 ? unusualErrors(reading, usual, countsRoutineKinds) : {},
     refusals: reading.lockouts,
     isWaiting: waiting > limits.requests,
