@@ -364,6 +364,7 @@ export const RULES: readonly Rule[] = [
   // Routine work of a replica.
   rule('R50', 'create, advance and drop slots', follow.keepSlots),
   rule('R55', 'copy logical slots from the leader', copySlots.copySlots),
+  rule('R85', 'replay local WAL of an older timeline before following the leader', follow.awaitLocalReplay),
   rule('R90', 'continue as a replica', follow.stayReplica),
   FALLBACK,
 ];

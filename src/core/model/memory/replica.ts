@@ -5,6 +5,8 @@ import type { Lsn } from '../lsn.ts';
 export interface ReplicaMemory {
   /** The upstream with which this agent last started the standby; undefined: none, or an earlier agent started it. */
   readonly startedFollowing: string | undefined;
+  /** The term in which the standby could not finish starting without its leader's WAL. */
+  readonly stuckStartTerm: number | undefined;
   /** Another member's key as last seen while it held the leader lock. */
   readonly leaderSeen: { readonly term: number; readonly member: Member } | undefined;
   /** This agent stopped the WAL receiver, and the configuration files have named no upstream since. */
@@ -31,6 +33,7 @@ export interface ReplicaMemory {
 
 export const INITIAL_REPLICA_MEMORY: ReplicaMemory = {
   startedFollowing: undefined,
+  stuckStartTerm: undefined,
   leaderSeen: undefined,
   isCutOff: false,
   hasStreamed: false,

@@ -15,7 +15,7 @@ import { asDebug, asError, type EventDraft, type Ruling, startJob } from '../../
 import { leadsStandby, remoteText } from '../../context/standby-cluster.ts';
 import { suspected } from '../../questions/election/suspicion.ts';
 import { betterOff } from '../../questions/members/could-lead.ts';
-import { leaderToStartWith } from '../../questions/replica/whom-to-follow.ts';
+import { upstreamForStart } from '../../questions/replica/unchecked-wal.ts';
 import { failingSessions, missingVolume, needsRestart } from '../../questions/server/own-fitness.ts';
 import { awaitsSettings, requestedRestart, type RestartRequest } from '../../questions/server/restart-request.ts';
 import { rejectedAgent } from '../../questions/server/unfit.ts';
@@ -120,7 +120,7 @@ function begin(ctx: Context, wish: RestartWish, requestId: number | undefined): 
   const leaving = isPrimary ? undefined : awaitReplacement(ctx, requestId);
   if (leaving !== undefined) return leaving;
   const syncNames = isPrimary ? syncNamesOfTerm(ctx) : undefined;
-  const follow = isPrimary ? undefined : leaderToStartWith(ctx);
+  const follow = isPrimary ? undefined : upstreamForStart(ctx);
   const withinMs = startWithinMs(ctx, wish);
   const patience = stopPatience(ctx);
   const settings = settingsWith(ctx, syncNames);

@@ -7,6 +7,7 @@ import { settingsWith } from '../../actions/settings.ts';
 import { type Context, leaderServes, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import { type Ruling, startJob } from '../../context/ruling.ts';
+import { hasUncheckedWal } from '../../questions/replica/unchecked-wal.ts';
 import { targetToFollow } from '../../questions/replica/whom-to-follow.ts';
 
 /** The time that other replicas get to become synchronous first. */
@@ -22,20 +23,22 @@ function isNeeded(ctx: Context): boolean {
   return others.length < Math.max(1, config.synchronousNodeCount) && !isNeverSync(memberOf(ctx, me)?.data.tags);
 }
 
-function isKeptFromStreaming({ standby, mem, nowMs }: Context): boolean {
-  if (standby?.replayStall !== 'blocked' || standby.upstream === undefined) return false;
+function isKeptFromStreaming(ctx: Context): boolean {
+  const { standby, mem, nowMs } = ctx;
+  if (standby?.replayStall !== 'blocked' || (standby.upstream === undefined && !hasUncheckedWal(ctx))) return false;
   return standby.receiver?.status !== 'streaming' && nowMs - (mem.notStreamingSinceMs ?? nowMs) >= GRACE_MS;
 }
 
 /** Rule R80. */
 export function unblockNeededStandby(ctx: Context): Ruling | undefined {
   if (!isKeptFromStreaming(ctx) || ctx.paused || ctx.nowMs < ctx.mem.holdOffMs) return undefined;
-  const follow = targetToFollow(ctx);
-  if (follow === undefined || follow.member !== ctx.leader?.name || !leaderServes(ctx) || !isNeeded(ctx))
+  const target = targetToFollow(ctx);
+  if (target === undefined || target.member !== ctx.leader?.name || !leaderServes(ctx) || !isNeeded(ctx))
     return undefined;
+  const follow = hasUncheckedWal(ctx) ? undefined : target;
   const job = { kind: 'follow', follow, settings: settingsWith(ctx, undefined), unblocksReplay: true } as const;
   return {
-    why: `${follow.member} needs a synchronous standby; terminating the sessions that block replay`,
+    why: `${target.member} needs a synchronous standby; terminating the sessions that block replay`,
     steps: [startJob(ctx, job, LIMITS.followMs)],
     wakeInMs: LIMITS.paceMs,
   };

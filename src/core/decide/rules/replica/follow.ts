@@ -17,6 +17,7 @@ import { allowsHandover, deferralMs } from '../../questions/election/handover.ts
 import { expectsLockAfterCrash } from '../../questions/election/may-win.ts';
 import { isLeaderStandby, leaderLine } from '../../questions/replica/leader-line.ts';
 import { recordedHere } from '../../questions/replica/repair-source.ts';
+import { hasUncheckedWal } from '../../questions/replica/unchecked-wal.ts';
 import { type Following, following, targetToFollow } from '../../questions/replica/whom-to-follow.ts';
 import { dueOf } from '../../questions/switchover/due.ts';
 import { expectedStandbys } from '../../questions/switchover/next-standbys.ts';
@@ -83,11 +84,14 @@ function reasonToCutOff(ctx: Context, leader: string): string {
     : `${leader} is the new leader; disconnecting from the previous upstream`;
 }
 
-/** Rule R20. There is a new leader, but this standby still points to the old one. It must not receive more WAL from there. */
+/**
+ * Rule R20. There is a new leader, but this standby still points to the old one. It must not receive more WAL from there.
+ * A standby with unchecked WAL loses any upstream.
+ */
 export function leaveFormerLeader(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined || it.standby.upstream === undefined) return undefined;
-  const target = targetToFollow(ctx);
+  const target = hasUncheckedWal(ctx) ? undefined : targetToFollow(ctx);
   if (target !== undefined && sameUpstream(it.standby.upstream, target.upstream)) return undefined;
   if (leaderServes(ctx) && target !== undefined) return undefined;
   return {
@@ -154,7 +158,7 @@ export function followLeader(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined) return undefined;
   const target = targetToFollow(ctx);
-  if (target === undefined || !leaderServes(ctx)) return undefined;
+  if (target === undefined || !leaderServes(ctx) || hasUncheckedWal(ctx)) return undefined;
   // A standby that streams without its slot, or through the wrong one, cannot be a synchronous standby.
   const usesSlot = it.standby.receiver === undefined || it.standby.receiver.slot === target.slot;
   if (sameUpstream(it.standby.upstream, target.upstream) && usesSlot) return undefined;
@@ -252,6 +256,16 @@ export function keepSlots(ctx: Context): Ruling | undefined {
   if (task === undefined) return undefined;
   const { why, level, steps, memory, events } = task;
   return { why, level, steps, memory, events, wakeInMs: LIMITS.primaryQuietMs };
+}
+
+/** Rule R85. The wait delays nothing, because PostgreSQL starts no WAL receiver before the end of the local WAL. */
+export function awaitLocalReplay(ctx: Context): Ruling | undefined {
+  const it = following(ctx);
+  if (it === undefined || !hasUncheckedWal(ctx)) return undefined;
+  return {
+    why: `replaying local WAL to check it against the timeline of leader ${it.leader.name} before streaming`,
+    wakeInMs: LIMITS.nudgeMs,
+  };
 }
 
 /** Rule R90. */

@@ -15,6 +15,7 @@ import { allowsHandover } from '../../questions/election/handover.ts';
 import { isStartOverdue, startLimitText } from '../../questions/leader/start-overdue.ts';
 import { isFailoverPossible, mayOthersLead } from '../../questions/members/could-lead.ts';
 import { repairSource } from '../../questions/replica/repair-source.ts';
+import { upstreamForStart } from '../../questions/replica/unchecked-wal.ts';
 import { leaderToStartWith } from '../../questions/replica/whom-to-follow.ts';
 import { isAdvancing } from '../../questions/server/progress.ts';
 
@@ -188,13 +189,17 @@ export function restartStuckStandby(ctx: Context): Ruling | undefined {
   if (leader === undefined || leader === ctx.mem.startedFollowing || isAdvancing(ctx)) return undefined;
   if (ctx.nowMs - (ctx.mem.startingSinceMs ?? ctx.nowMs) <= LIMITS.startAloneMs) return undefined;
   const why = `PostgreSQL cannot finish starting without WAL from the new leader ${leader}; restarting it`;
-  return { why, steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)] };
+  return {
+    why,
+    steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)],
+    memory: { stuckStartTerm: ctx.leader?.term },
+  };
 }
 
 /** Rule D70. */
 export function startStandby(ctx: Context): Ruling | undefined {
   if (controlOf(ctx) === undefined) return undefined;
-  const follow = leaderToStartWith(ctx);
+  const follow = upstreamForStart(ctx);
   const where = follow === undefined ? 'without an upstream' : `of ${follow.member}`;
   const needsLockRoom = ctx.mem.needsLockRoom && !ctx.mem.hasLockRoomFailed;
   const job = { kind: 'startStandby', follow, settings: settingsWith(ctx, undefined) } as const;

@@ -1,0 +1,31 @@
+// Whether this member's WAL may have diverged from the leader's without R30 or D55 being able to tell yet.
+// I1, I2: such a member gets no upstream. A WAL receiver reports the end of its own WAL even if that has diverged, and the
+// primary then lets every commit below that position pass without a standby.
+import type { FollowTarget } from '../../../model/job.ts';
+import { localEndOf } from '../../../recovery/divergence.ts';
+import { type Context, controlOf, memberOf } from '../../context/context.ts';
+import { isLeaderStandby } from './leader-line.ts';
+import { leaderToStartWith } from './whom-to-follow.ts';
+
+/** A standby leader acknowledges no commits. */
+function precedesLeader(ctx: Context, timeline: number): boolean {
+  if (ctx.leader === undefined || isLeaderStandby(ctx)) return false;
+  return timeline < (memberOf(ctx, ctx.leader.name)?.data.timeline ?? 0);
+}
+
+/** A restarted standby is still replaying an older timeline, so the end of its WAL is not known. */
+export function hasUncheckedWal(ctx: Context): boolean {
+  const { standby } = ctx;
+  return standby !== undefined && !standby.replayedAll && precedesLeader(ctx, standby.timeline);
+}
+
+/** The upstream for a start or a restart. pg_control shows how far a standby has replayed, but not what it has received. */
+export function upstreamForStart(ctx: Context): FollowTarget | undefined {
+  const control = controlOf(ctx);
+  const end = control && localEndOf(control);
+  const timeline = ctx.standby?.timeline ?? (end?.cleanPrimary === false ? end.position.timeline : undefined);
+  // A standby that could not finish starting has replayed all its WAL, and pg_control then shows whether it has diverged.
+  const mayHaveDiverged =
+    timeline !== undefined && precedesLeader(ctx, timeline) && ctx.mem.stuckStartTerm !== ctx.leader?.term;
+  return mayHaveDiverged ? undefined : leaderToStartWith(ctx);
+}
