@@ -82,7 +82,6 @@ export const SHARED_FAULTS = [
   'own-full-disk',
   'own-machine',
   'all-machines',
-  'machine-of-strict-pair',
   'locked-out',
   'lost-memory',
   'overflow-and-outage',
@@ -97,7 +96,6 @@ export const MISHAPS = [
   'old-snapshot',
   'unreadable-backlog',
   'unchecked-recovery',
-  'connection-storm',
   'running-servers',
   'post-bootstrap',
 ] as const;

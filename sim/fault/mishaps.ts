@@ -12,8 +12,6 @@ const PUBLISH_MS = 15_000;
 const JUDGE_MS = 45_000;
 const BRIEF_OBSTACLE_MS = 14_000;
 const FIRST_LOCK_MS = 10_000;
-const STORM_MS = 200_000;
-const STORM_POLL_MS = 500;
 const FIRST_LSN = 0x1500000;
 const BULK_BYTES = 20 * 2 ** 20;
 const ASYNCHRONOUS: ReadonlySet<Mishap> = new Set(['signalled-shutdown', 'unchecked-recovery']);
@@ -21,11 +19,9 @@ const ASYNCHRONOUS: ReadonlySet<Mishap> = new Set(['signalled-shutdown', 'unchec
 /** A cluster of three with this situation and no other fault. */
 export function withOnlyMishap(options: Options, mishap: Mishap): Options {
   const { sharedFault: _, ...calm } = withOnlySharedFault(options, 'migration');
-  const faultyMs = calm.faultyMs + (mishap === 'connection-storm' ? STORM_MS : 0);
   return {
     ...calm,
     mishap,
-    faultyMs,
     isSynchronous: !ASYNCHRONOUS.has(mishap),
     isQuorum: false,
     isBootstrapAsked: false,
@@ -88,30 +84,6 @@ function loseWithoutChecksums({ cluster, leader, primary: { files } }: Scene): v
       () => host.server?.follow !== undefined && host.disk.files !== files,
     );
   });
-}
-
-/** The clients exhaust the processes of whichever member is the primary, and every agent restarts once in between. */
-function chasePrimary({ cluster }: Scene): void {
-  const { agenda, members, ledger, checker } = cluster;
-  const [terms, endMs] = [ledger.terms.length, agenda.nowMs + STORM_MS];
-  const follow = (): void => {
-    const isOver = agenda.nowMs >= endMs;
-    for (const { server, machine } of members.map(({ host }) => host)) {
-      if (server === undefined) continue;
-      const fault = server.rejection ?? { kind: 'machine', isTotal: false, sinceMs: machine.bootMs() };
-      server.rejection = server.role === 'primary' && !isOver ? fault : undefined;
-    }
-    if (!isOver) return void agenda.after(STORM_POLL_MS, follow);
-    const changes = ledger.terms.slice(terms).filter(({ name }, at) => name !== ledger.terms[terms + at - 1]?.name);
-    if (changes.length !== 1) checker.fail('A11', `expected one handover in a storm, and saw ${changes.length}`);
-    checker.tally.disturbances += 1;
-  };
-  follow();
-  for (const [at, member] of members.entries())
-    agenda.after(JUDGE_MS + (at + 1) * PUBLISH_MS, () => {
-      cluster.killAgent(member);
-      cluster.startAgent(member);
-    });
 }
 
 /** After a total outage, the leader returns first, with the files that it had as a standby long ago. */
@@ -207,7 +179,6 @@ const STRIKES = {
   'signalled-shutdown': signalShutdown,
   'blocked-rewind': blockRewind,
   'checksums-differ': loseWithoutChecksums,
-  'connection-storm': chasePrimary,
   'old-snapshot': restoreSnapshot,
   'unreadable-backlog': damageBacklog,
   'unchecked-recovery': recoverUnchecked,

@@ -24,8 +24,6 @@ interface Scenario {
   readonly replaysLate?: true;
   /** Who loses power during the fault. The primary stays down until the fault's time is over. */
   readonly losesPower?: 'primary' | 'all';
-  /** The successor would have no standby in strict mode. */
-  readonly isStrictPair?: true;
   readonly promotions: 0 | 1;
 }
 
@@ -40,9 +38,8 @@ const SCENARIOS: Readonly<Record<SharedFault, Scenario>> = {
   'own-locks-fail-agent': { fault: 'lockTable', isTotal: true, promotions: 1 },
   'own-refused-login': { fault: undefined, isTotal: true, promotions: 1 },
   'own-full-disk': { fault: 'full', promotions: 1 },
-  'own-machine': { fault: 'machine', promotions: 1 },
-  'all-machines': { fault: 'machine', standbys: 'same', promotions: 0 },
-  'machine-of-strict-pair': { fault: 'machine', isStrictPair: true, promotions: 0 },
+  'own-machine': { fault: 'machine', promotions: 0 },
+  'all-machines': { fault: 'machine', isTotal: true, standbys: 'same', promotions: 0 },
   'locked-out': { fault: 'lockTable', isTotal: true, standbys: 'same', losesPower: 'primary', promotions: 1 },
   'lost-memory': { fault: 'sharedMemory', isTotal: true, standbys: 'same', losesPower: 'primary', promotions: 1 },
   'overflow-and-outage': { fault: 'lockTable', standbys: 'exits', losesPower: 'all', promotions: 1 },
@@ -62,14 +59,11 @@ export function withOnlySharedFault(options: Options, sharedFault: SharedFault):
     divergence: 'keep',
     thinkMs: 500,
     faultyMs: 110_000,
-    ...(SCENARIOS[sharedFault].isStrictPair && { memberCount: 2, isSynchronous: true, isStrict: true }),
   };
 }
 
 /** The faults for which the primary keeps its lease. */
-export const KEPT_PRIMARY_FAULTS = SHARED_FAULTS.filter(
-  (name) => SCENARIOS[name].promotions === 0 && SCENARIOS[name].isStrictPair !== true,
-);
+export const KEPT_PRIMARY_FAULTS = SHARED_FAULTS.filter((name) => SCENARIOS[name].promotions === 0);
 
 /** The same in a synchronous cluster that also loses a standby. */
 export function withLostStandby(

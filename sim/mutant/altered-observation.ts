@@ -15,7 +15,7 @@ export function withMembers(seen: Observation, change: (member: Member) => Membe
 
 export function withoutReports(
   seen: Observation,
-  ...fields: readonly ('concerns' | 'healing' | 'refusedLogins' | 'handedOver')[]
+  ...fields: readonly ('concerns' | 'healing' | 'refusedLogins')[]
 ): Observation {
   const erased = Object.fromEntries(fields.map((field) => [field, undefined]));
   return withMembers(seen, ({ data, ...member }) => ({

@@ -1,7 +1,6 @@
 import type { Observation } from '../../src/core/model/observation.ts';
 import { withOnlyMishap } from '../fault/mishaps.ts';
 import type { Mishap } from '../options.ts';
-import { withoutReports } from './altered-observation.ts';
 import type { Decide, Mutant } from './mutant.ts';
 
 function mutant(
@@ -65,12 +64,6 @@ export const MISHAP_MUTANTS: readonly Mutant[] = [
     'the clone of a member that lacks the checksums of its leader',
     'checksums-differ',
     (seen, memory) => [withUnreachedSource(seen), memory],
-  ),
-  mutant(
-    'storm-chases-primary',
-    "the members' report of a handover for a machine that fails every new session",
-    'connection-storm',
-    (seen, memory) => [withoutReports(seen, 'handedOver'), memory],
   ),
   mutant(
     'ahead-standby-repaired',

@@ -5,7 +5,6 @@ import { known } from '../../src/core/model/seen.ts';
 import { SUCCESSOR_CHECK_CAPABILITY } from '../../src/core/model/successor-check.ts';
 import { withLostStandby, withOnlySharedFault } from '../fault/shared-faults.ts';
 import type { SharedFault } from '../options.ts';
-import { withMembers } from './altered-observation.ts';
 import type { Mutant } from './mutant.ts';
 
 function mutant(name: string, without: string, fault: SharedFault, alter: (seen: Observation) => Observation): Mutant {
@@ -29,32 +28,11 @@ function withoutChecks(observation: Observation): Observation {
   return { ...observation, cluster: { ...cluster, value: { ...cluster.value, members } } };
 }
 
-function withPassedChecks(observation: Observation): Observation {
-  const [passedCheck] = (known(observation.cluster)?.members ?? []).flatMap(
-    ({ data }) => data.kornak?.successorCheck?.id ?? [],
-  );
-  return withMembers(observation, ({ data, ...member }) => ({
-    ...member,
-    data:
-      data.kornak === undefined || passedCheck === undefined
-        ? data
-        : { ...data, kornak: { ...data.kornak, passedCheck } },
-  }));
-}
-
 function withoutVoters(observation: Observation): Observation {
   const { cluster } = observation;
   if (cluster.kind !== 'seen') return observation;
   const sync = { ...cluster.value.sync, value: { ...cluster.value.sync.value, voters: [] } };
   return { ...observation, cluster: { ...cluster, value: { ...cluster.value, sync } } };
-}
-
-function withoutStrictMode(observation: Observation): Observation {
-  const { cluster } = observation;
-  if (cluster.kind !== 'seen') return observation;
-  const { config } = cluster.value;
-  const value = config.value && { ...config.value, synchronousModeStrict: false };
-  return { ...observation, cluster: { ...cluster, value: { ...cluster.value, config: { ...config, value } } } };
 }
 
 function withServer(observation: Observation, change: Partial<ServerHealth>): Observation {
@@ -115,17 +93,13 @@ export const SHARED_FAULT_MUTANTS: readonly Mutant[] = [
     (seen) => withServer(seen, { rejects: false }),
   ),
   mutant(
-    'failing-machine-kept',
-    'the handover by a primary whose machine fails every new session',
+    'failing-machine-replaced',
+    'the exception for a primary whose machine fails every new session',
     'own-machine',
-    (seen) => withServer(seen, { fault: undefined }),
-  ),
-  mutant('failing-machine-unchecked', 'the check of its successor', 'all-machines', withPassedChecks),
-  mutant(
-    'failing-machine-leaves-no-standby',
-    "that successor's need for a standby in strict mode",
-    'machine-of-strict-pair',
-    (seen) => (seen.postgres.health.server.fault === undefined ? seen : withoutStrictMode(seen)),
+    (seen) => {
+      const { fault } = seen.postgres.health.server;
+      return withServer(seen, { fault: fault && { ...fault, kind: 'sharedCatalog' } });
+    },
   ),
   mutant('check-never-passed', "the standby's answer to a check", 'own-locks', (seen) =>
     withServer(seen, { freeAtLsn: undefined }),

@@ -22,6 +22,7 @@ const CONCERNS: Readonly<Record<Concern['kind'], string>> = {
   tablespace: 'tablespace unhealthy',
   updating: 'being updated',
   files: 'files lost',
+  machine: 'new sessions fail',
 };
 
 export function fitnessLabels({ kornak }: MemberData): readonly string[] {

@@ -132,7 +132,6 @@ function kornakFields(capabilities: KornakCapabilities | undefined): Readonly<Re
     unfenced,
     bound: capabilities.bound,
     resigned: capabilities.resigned,
-    handed_over: capabilities.handedOver,
     suspects: capabilities.suspects,
     replay_stall: capabilities.replayStall,
     synchronous_commit: synchronousCommit,
@@ -170,15 +169,9 @@ function featureHostFrom(record: JsonRecord): Pick<KornakCapabilities, 'featureH
   return featureHostFailure === undefined ? {} : { featureHostFailure };
 }
 
-function termsFrom(record: JsonRecord): Pick<KornakCapabilities, 'resigned' | 'handedOver' | 'suspects'> {
-  const [resigned, handedOver, suspects] = ['resigned', 'handed_over', 'suspects'].map((name) =>
-    countField(record, name),
-  );
-  return {
-    ...(resigned !== undefined && { resigned }),
-    ...(handedOver !== undefined && { handedOver }),
-    ...(suspects !== undefined && { suspects }),
-  };
+function termsFrom(record: JsonRecord): Pick<KornakCapabilities, 'resigned' | 'suspects'> {
+  const [resigned, suspects] = [countField(record, 'resigned'), countField(record, 'suspects')];
+  return { ...(resigned !== undefined && { resigned }), ...(suspects !== undefined && { suspects }) };
 }
 
 function replayStallFrom(record: JsonRecord): Pick<KornakCapabilities, 'replayStall'> {

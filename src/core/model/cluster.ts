@@ -62,8 +62,6 @@ export interface KornakCapabilities {
   readonly bound?: true;
   /** The term that this member gave up because its PostgreSQL could not serve. Replicas need not wait for it to return. */
   readonly resigned?: number;
-  /** The term whose leader, within the last minutes, began a handover because its machine failed every new session. */
-  readonly handedOver?: number;
   /** The term of a silent leader that this synchronous standby is about to replace. */
   readonly suspects?: number;
   /** Its WAL could not be checked after a recent crash. */

@@ -17,6 +17,7 @@ export const DAMAGE_CAPABILITY = 'damage';
  * reindex: the host sorts text differently from the one that wrote the indexes. See `needsReindex`.
  * updating: setup is replacing its packages. It only explains the `library` that comes with it, which 0.6.0 understands too.
  * tablespace: one is slow or accepts no writes. restarted: the agent has just repaired failing sessions. Both only raise an alert.
+ * machine: every new session fails for a lack of processes, memory or the like. It only raises an alert too.
  */
 export const CONCERN_KINDS = [
   'volume',
@@ -29,6 +30,7 @@ export const CONCERN_KINDS = [
   'damage',
   'updating',
   'files',
+  'machine',
 ] as const;
 
 export interface Concern {

@@ -25,7 +25,7 @@ export interface VolumeHealth {
 
 /** A server error that fails the sessions of every role and database. */
 export interface SessionFault {
-  /** machine: any other error of the server's machine, such as a lack of processes or memory. Load alone can cause it. */
+  /** machine: any other error of the server's machine, such as a lack of processes or memory. It is only reported. */
   readonly kind: 'sharedMemory' | 'sharedCatalog' | 'lockTable' | 'machine';
   readonly why: string;
   /** Prepared transactions hold most of the locks, so a successor would get them at its promotion. */

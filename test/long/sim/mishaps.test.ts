@@ -8,7 +8,6 @@ const REACHED: Readonly<Record<Mishap, readonly string[]>> = {
   'signalled-shutdown': ['X30'],
   'blocked-rewind': ['D60'],
   'checksums-differ': ['D60'],
-  'connection-storm': ['H40'],
   'old-snapshot': ['V25'],
   'unreadable-backlog': ['V22'],
   'unchecked-recovery': ['K10'],

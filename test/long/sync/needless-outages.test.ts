@@ -124,21 +124,27 @@ test('a former primary without checksums is cloned after a failover, but not aft
   expect([await oldCopies(leader), await leader.show('data_checksums')]).toEqual([1, 'on']);
 });
 
-test('a primary that cannot fork hands over cleanly, and every member knows of it', async () => {
+test('a primary that cannot fork stays, and the switchover that doctor advises works', async () => {
   const cluster = await ownCluster({ dcs });
   const [first] = await startMembers(cluster);
   await cluster.synchronous();
   const writer = await startWriter(cluster);
-  const limitProcesses = async ({ dataDir }: TestMember, limit: string): Promise<void> => {
-    const [pid = ''] = (await readFile(join(dataDir, 'postmaster.pid'), 'utf8')).split('\n');
-    await asPostgres('prlimit', '--pid', pid, `--nproc=${limit}:`);
-  };
-  await limitProcesses(first, '1');
+  const [pid = ''] = (await readFile(join(first.dataDir, 'postmaster.pid'), 'utf8')).split('\n');
+  await asPostgres('prlimit', '--pid', pid, '--nproc=1:');
+  const report = await until(
+    'doctor quotes the error',
+    async () => {
+      const { stdout } = await cluster.ctl('doctor');
+      return stdout.includes('every new session fails: could not fork') && stdout;
+    },
+    90_000,
+  );
+  expect(await cluster.storeValue('leader')).toBe(first.name);
+  const [, advice = ''] = /kornakctl (switchover .*)/.exec(report) ?? [];
+  expect(await cluster.ctl(...advice.split(' '), '--force')).toMatchObject({ code: 0 });
   const second = await cluster.primary(90_000, first);
   await writer.acknowledges();
-  expect(await first.log()).toMatch(/every new session fails: could not fork[^]*releasing the leader lock/);
   expect((await cluster.healthy(90_000)).name).toBe(second.name);
   expect([await oldCopies(first), (await first.log()).includes('running pg_rewind')]).toEqual([0, false]);
-  for (const { name } of cluster.members) expect(await cluster.storeValue(`members/${name}`)).toContain('handed_over');
   expect(await writer.lost(), LOST_COMMIT).toEqual([]);
 });

@@ -159,55 +159,23 @@ describe.for(Object.entries(SHAREABLE))('a primary with %s', ([, server]) => {
 });
 
 describe('a primary whose machine fails every new session', () => {
-  const PASSED = { passedCheck: CHECK_ID };
   const failingFor = (ms: number) => failing(serving, 'machine', { sinceMs: NOW_MS - ms });
 
-  test('hands over cleanly after 30 s, and is never published as unfit', () => {
-    expect(stepsDown(lead(failingFor(29_000), PASSED))).toBe(false);
-    const decision = lead(failingFor(30_000), PASSED);
-    expect([decision.rule, jobOf(decision), decision.plan.verdict.kind]).toMatchObject([
-      'H40',
-      { kind: 'stop', mode: 'fast' },
-      'renew',
-    ]);
-    expect(published(decision)).toMatchObject({ handedOver: 10 });
-    expect(published(decision)?.unfit).toBeUndefined();
+  test('keeps running and only reports the error, even if a standby is healthy', () => {
+    const decision = lead(failingFor(600_000), { passedCheck: CHECK_ID });
+    expect([stepsDown(decision), decision.plan.verdict.kind]).toEqual([false, 'renew']);
+    const { unfit, successorCheck, concerns } = published(decision) ?? {};
+    expect([unfit, successorCheck]).toEqual([undefined, undefined]);
+    expect(concerns).toEqual([{ kind: 'machine', detail: 'every new session fails: machine' }]);
   });
 
-  test('stays until a standby has passed the check, which Patroni never does', () => {
-    const asking = lead(failingFor(60_000), {});
-    expect([stepsDown(asking), published(asking)?.successorCheck?.id]).toEqual([false, CHECK_ID]);
-    expect(stepsDown(lead(failingFor(60_000), { can: ['pledge'] }))).toBe(false);
+  test('does not report a short burst of errors', () => {
+    expect(published(lead(failingFor(9_000), {}))?.concerns).toBeUndefined();
   });
 
   test('counts as rejecting an agent that has no open connection, and so keeps its lease without a successor', () => {
     expect(isRejection(new SqlFailure('could not fork', FORK_FAILED))).toBe(true);
     expect(stepsDown(lead(unread(failingFor(60_000)), {}))).toBe(false);
-  });
-
-  test('stays for ten minutes after any member has reported such a handover, and passes the report on', () => {
-    const waiting = lead(failingFor(60_000), { ...PASSED, handedOver: 7 });
-    expect([stepsDown(waiting), published(waiting)?.handedOver]).toEqual([false, 7]);
-    const after = (ms: number) =>
-      lead(failingFor(60_000), PASSED, { mem: { machineHandover: { term: 7, sinceMs: NOW_MS - ms } } });
-    expect([stepsDown(after(599_000)), stepsDown(after(600_000))]).toEqual([false, true]);
-  });
-
-  test('stays in strict mode unless the successor has another standby', () => {
-    const withSpare = (more: object) => {
-      const members = [
-        reporting('b', PASSED),
-        { ...reporting('c', {}), data: { ...reporting('c', {}).data, ...more } },
-      ];
-      const config = configKey({ synchronous_mode: true, synchronous_mode_strict: true });
-      const cluster = { members, config, sync: { value: syncOf('a', ['b']), revision: 5 } };
-      return lead(failingFor(60_000), {}, { cluster }).rule === 'H40';
-    };
-    expect([{}, { tags: { nosync: true } }, { replicationState: undefined }].map(withSpare)).toEqual([
-      true,
-      false,
-      false,
-    ]);
   });
 });
 
@@ -326,16 +294,6 @@ describe('a standby that is asked', () => {
     const kind = published(lead(SHAREABLE['a refused login'], {}))?.successorCheck?.kind ?? 'space';
     const servers = [withServer(caughtUp, { rejects: true }), withServer(caughtUp, { freeAtLsn: far })];
     expect(servers.map((each) => published(asked(kind, each))?.passedCheck)).toEqual([undefined, 7]);
-  });
-
-  test('passes 10 s after its own machine has recovered, so that a leader that recovers too stays', () => {
-    const healthy = withServer(caughtUp, { freeAtLsn: far });
-    const shared = asked('sessions', failing(caughtUp, 'machine'));
-    const recovered = asked('sessions', healthy, far, { mem: shared.memory, nowMs: NOW_MS + 9_000 });
-    const after = (ms: number) =>
-      asked('sessions', healthy, far, { mem: recovered.memory, nowMs: NOW_MS + 9_000 + ms });
-    const answers = [recovered, after(9_000), after(10_000)].map((each) => published(each)?.passedCheck);
-    expect(answers).toEqual([undefined, undefined, 7]);
   });
 
   test('counts its locks only for a check of sessions', () => {

@@ -4,6 +4,7 @@ import { StartupWatch } from '../../../src/features/alerts/startup-watch.ts';
 import type { StartupFacts } from '../../../src/features/health/facts/startup.ts';
 import type { Snapshot } from '../../../src/features/health/snapshot.ts';
 import { keyOf, verdictOf } from '../../../src/features/health/verdict.ts';
+import { diagnose } from '../../../src/features/monitor/doctor/diagnose.ts';
 import { healthyView, NO_HISTORY, NOW_MS, probe, snapshotFor } from '../../support/alert-builders.ts';
 import { type Change, snapshotAfter } from '../../support/health-cases.ts';
 
@@ -96,4 +97,24 @@ test('an invalid pg_hba.conf is not called repaired while a member is down', () 
   const a = { inspection: { hba: { file: '/hba', source: 'file', rules: [] } } } as const;
   expect(isCleared({ a })).toBe(true);
   expect(isCleared({ a, c: { isGone: true } })).toBe(false);
+});
+
+describe('a machine that fails every new session', () => {
+  const concerns = [{ kind: 'machine', detail: 'every new session fails: could not fork' }] as const;
+  const exhausted = { key: { kornak: { protocol: 1, can: [], concerns } } };
+
+  test('pages for the primary, quotes the error, and advises a switchover last', () => {
+    expect(diagnose(snapshotAfter({ a: exhausted })).findings).toMatchObject([
+      {
+        severity: 'critical',
+        summary: expect.stringContaining('could not fork'),
+        fix: expect.stringMatching(/^Raise the limit.*Switch over only if/),
+        commands: [expect.stringMatching(/^kornakctl switchover /)],
+      },
+    ]);
+  });
+
+  test('does not page for a standby', () => {
+    expect(alertsOf(snapshotAfter({ c: exhausted }))).toEqual([]);
+  });
 });

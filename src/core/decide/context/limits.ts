@@ -109,11 +109,6 @@ export const LIMITS = {
   unfitAsideMs: 10_000,
   /** The least time for which every new session must have failed before the agent acts. */
   failingSessionsMs: 10_000,
-  /** The same time for any other error of the machine, and the least interval between two handovers for it in the whole cluster. */
-  machineFaultMs: 30_000,
-  machineHandoverMs: 600_000,
-  /** How long a standby whose machine had such an error must admit sessions again before it passes the leader's check. */
-  recoveredStandbyMs: 10_000,
   /** How far replay may stay behind the received WAL, whose last record can be incomplete. */
   partialRecordBytes: 16_384n,
   /** If they fail again within this time of a restart, the leader hands over instead. */

@@ -3,13 +3,12 @@ import { changed } from '../../basics/changed.ts';
 import { leaderMember } from '../../layout/decode-cluster.ts';
 import { LSN_ZERO, maxLsn } from '../../model/lsn.ts';
 import type { Memory } from '../../model/memory.ts';
-import type { LinkWatch, OpenCheck } from '../../model/memory/server.ts';
+import type { LinkWatch } from '../../model/memory/server.ts';
 import type { Context } from '../context/context.ts';
 import { linkDoubtOf } from '../questions/leader/broken-link.ts';
 import { lockout } from '../questions/leader/locked-out.ts';
 import { lacksVoters, votersReplayNow } from '../questions/leader/missed-voters.ts';
 import { betterOff } from '../questions/members/could-lead.ts';
-import { machineFault } from '../questions/server/machine-fault.ts';
 import { rejectedAgent, unfitOf } from '../questions/server/unfit.ts';
 
 export function noteLink(ctx: Context): LinkWatch {
@@ -26,41 +25,21 @@ export function noteLockout(ctx: Context): number | undefined {
   return lockout(ctx) === undefined ? undefined : (ctx.mem.lockedOutMs ?? ctx.nowMs);
 }
 
-/** The latest such handover that any member reports. Each one times it on its own clock, from when it first learned of it. */
-export function noteMachineHandover({ view, mem, nowMs }: Context): Memory['machineHandover'] {
-  const known = mem.machineHandover;
-  const term = (view?.members ?? []).reduce((most, { data }) => Math.max(most, data.kornak?.handedOver ?? 0), 0);
-  return term > (known?.term ?? 0) ? { term, sinceMs: nowMs } : known;
-}
-
 /** The leader's check. It keeps its id for as long as the fault lasts. */
 export function noteAskedCheck(ctx: Context): Memory['askedCheck'] {
   const { held, paused, view, mem } = ctx;
-  const kind =
-    held === undefined || paused ? undefined : (rejectedAgent(ctx) ?? unfitOf(ctx) ?? machineFault(ctx))?.check;
+  const kind = held === undefined || paused ? undefined : (rejectedAgent(ctx) ?? unfitOf(ctx))?.check;
   if (kind === undefined) return undefined;
   return mem.askedCheck?.kind === kind ? mem.askedCheck : view && { id: view.revision, kind };
 }
 
-function ownMachineFault({
-  mem: { openCheck },
-  obs,
-  nowMs,
-}: Context): Pick<OpenCheck, 'hasMachineFault' | 'recoveredMs'> {
-  const hasMachineFault = obs.postgres.health.server.fault?.kind === 'machine';
-  const hasRecovered = openCheck?.hasMachineFault === true && !hasMachineFault;
-  return { hasMachineFault, recoveredMs: hasRecovered ? nowMs : openCheck?.recoveredMs };
-}
-
 /** Another member's check, with the end of the WAL when this standby first saw it. */
-export function noteOpenCheck(ctx: Context): Memory['openCheck'] {
-  const { view, standby, mem, me } = ctx;
+export function noteOpenCheck({ view, standby, mem, me }: Context): Memory['openCheck'] {
   const leader = view && leaderMember(view);
   const check = leader?.name === me ? undefined : leader?.data.kornak?.successorCheck;
   if (check === undefined || standby === undefined) return undefined;
-  const latest = { ...check, ...ownMachineFault(ctx) };
-  if (mem.openCheck?.id === check.id) return changed(mem.openCheck, latest);
-  return { ...latest, lsn: maxLsn(standby.receivedLsn, leader?.data.xlogLocation ?? LSN_ZERO) };
+  if (mem.openCheck?.id === check.id) return changed(mem.openCheck, check);
+  return { ...check, lsn: maxLsn(standby.receivedLsn, leader?.data.xlogLocation ?? LSN_ZERO) };
 }
 
 export function noteMissedVoters(ctx: Context): Pick<Memory, 'votersMissedMs' | 'votersReplay'> {

@@ -7,14 +7,7 @@ import { suspicionNow } from '../questions/election/suspicion.ts';
 import { awaitedReplay } from '../questions/switchover/ready-to-stop.ts';
 import { replayTargetNow } from '../questions/switchover/replay-target.ts';
 import { noteReportedSuspicion, noteStreamingPeers, withHolding } from './note-election.ts';
-import {
-  noteAskedCheck,
-  noteLink,
-  noteLockout,
-  noteMachineHandover,
-  noteMissedVoters,
-  noteOpenCheck,
-} from './note-leader-faults.ts';
+import { noteAskedCheck, noteLink, noteLockout, noteMissedVoters, noteOpenCheck } from './note-leader-faults.ts';
 import { note } from './note.ts';
 
 /** `note` needs only the observation. Each later update asks questions whose answers depend on the earlier ones. */
@@ -33,7 +26,6 @@ function withLeaderTrouble(ctx: Context): Context {
     askedCheck: noteAskedCheck(ctx),
     openCheck: noteOpenCheck(ctx),
     lockedOutMs: noteLockout(ctx),
-    machineHandover: noteMachineHandover(ctx),
     ...noteMissedVoters(ctx),
   });
   return mem === ctx.mem ? ctx : { ...ctx, mem };

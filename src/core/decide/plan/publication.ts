@@ -17,7 +17,6 @@ const HEALTH = [
   'unfenced',
   'bound',
   'resigned',
-  'handedOver',
   'suspects',
   'walUnchecked',
   'synchronousCommit',

@@ -51,8 +51,6 @@ export interface LeaderMemory {
   readonly lockedOutMs: number | undefined;
   /** After a failed switchover for lack of disk space: the earliest time for the next try. */
   readonly handOverAgainMs: number;
-  /** The last term, of any member, with a handover because a machine failed every new session, and since when that is known. */
-  readonly machineHandover: { readonly term: number; readonly sinceMs: number } | undefined;
   /** The term that this member gave up because its PostgreSQL could not serve. */
   readonly resignedTerm: number | undefined;
   /** The term whose release has been reported. */
@@ -79,7 +77,6 @@ export const INITIAL_LEADER_MEMORY: LeaderMemory = {
   yielding: undefined,
   lockedOutMs: undefined,
   handOverAgainMs: 0,
-  machineHandover: undefined,
   resignedTerm: undefined,
   releaseReported: undefined,
   failsafeReportedMs: undefined,

@@ -14,17 +14,6 @@ export interface Unfit {
   readonly canShutDown?: boolean;
   /** Standbys can share the fault, so a leader steps down only for one that has passed this check. */
   readonly check?: CheckKind;
-  /** Load may be the cause, so the handover has further conditions. */
-  readonly isMachineFault?: true;
-}
-
-/** The leader's check, as a standby follows it. */
-export interface OpenCheck extends SuccessorCheck {
-  /** How far this standby must have replayed to pass. */
-  readonly lsn: Lsn;
-  /** This standby's own machine fails every new session, and when it last stopped doing so. */
-  readonly hasMachineFault: boolean;
-  readonly recoveredMs: number | undefined;
 }
 
 /** The network loses the WAL for every standby. */
@@ -86,7 +75,8 @@ export interface ServerMemory {
   readonly replayResumed: { readonly tries: number; readonly againMs: number } | undefined;
   /** The check that this leader asks its successors for. */
   readonly askedCheck: SuccessorCheck | undefined;
-  readonly openCheck: OpenCheck | undefined;
+  /** The leader's check, and how far this standby must have replayed to pass it. */
+  readonly openCheck: (SuccessorCheck & { readonly lsn: Lsn }) | undefined;
   readonly link: LinkWatch;
 }
 

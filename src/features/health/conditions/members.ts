@@ -25,7 +25,7 @@ import {
   type Snapshot,
 } from '../snapshot.ts';
 import { isBeingCreated, type MemberState, topologyOf } from '../topology.ts';
-import { whyUnfit } from '../../../core/model/fitness.ts';
+import { concernText, whyUnfit } from '../../../core/model/fitness.ts';
 import { lacksSpace } from '../../../core/model/healing.ts';
 import { fencedFix, fencedNames } from './lost-machines.ts';
 
@@ -42,15 +42,10 @@ export const MEMBER_CONDITIONS = {
     hurtsClients: true,
     heldWith: 'no_primary',
     detect: eachState(({ name, state }, snapshot) => {
-      const fault = faultOf(name, snapshot);
       if (snapshot.view === undefined) return undefined;
-      if (
-        fault === undefined ||
-        !isUp(state) ||
-        name !== leaderOf(snapshot) ||
-        frozenLeader(snapshot.view) !== undefined
-      )
-        return [];
+      if (!isUp(state) || name !== leaderOf(snapshot) || frozenLeader(snapshot.view) !== undefined) return [];
+      const fault = faultOf(name, snapshot);
+      if (fault === undefined) return exhaustedMachine(name, snapshot);
       return [serverSymptom(name, `is unhealthy: ${fault}`, snapshot)];
     }),
   },
@@ -188,6 +183,19 @@ export function silentAgent({ name, key, why = '', isLate }: MemberSnapshot, sna
 /** What the member's own health check has confirmed. */
 function faultOf(member: string, snapshot: Snapshot): string | undefined {
   return whyUnfit(memberIn(snapshot, member)?.key);
+}
+
+/** The agent does not replace a primary for this fault, so the operator must decide. */
+function exhaustedMachine(name: string, snapshot: Snapshot): readonly Symptom[] {
+  const fault = concernText(memberIn(snapshot, name)?.key, 'machine');
+  if (fault === undefined) return [];
+  return [
+    {
+      ...serverSymptom(name, `is unhealthy: ${fault}`, snapshot),
+      fix: 'Raise the limit that the error points to, or reduce the connections. Switch over only if the other machines would not reach the same limit.',
+      commands: [ctl('switchover', snapshot.cluster)],
+    },
+  ];
 }
 
 function stateOf(member: string, snapshot: Snapshot): string | undefined {

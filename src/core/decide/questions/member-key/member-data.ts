@@ -17,7 +17,6 @@ import { LIMITS } from '../../context/limits.ts';
 import { leadsStandby } from '../../context/standby-cluster.ts';
 import { boundByStartMs } from '../election/grants.ts';
 import { isLeavingSync } from '../members/sync-standbys.ts';
-import { machineHandoverReport } from '../server/machine-fault.ts';
 import { fitnessReport } from '../server/own-fitness.ts';
 import { checkReport } from '../server/successor-check.ts';
 import { guardKills, unfencedCount } from '../server/unfenced.ts';
@@ -147,7 +146,6 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...(ctx.standby?.replayStall && { replayStall: ctx.standby.replayStall }),
     ...fitnessReport(ctx),
     ...checkReport(ctx),
-    ...machineHandoverReport(ctx),
     ...streamOfRejected(ctx),
     ...resignationOf(ctx),
     ...suspicionReportOf(ctx),

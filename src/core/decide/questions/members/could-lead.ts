@@ -9,7 +9,6 @@ import type { Unfit } from '../../../model/memory/server.ts';
 import { known } from '../../../model/seen.ts';
 import { SUCCESSOR_CHECK_CAPABILITY } from '../../../model/successor-check.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
-import { blocksCommits, runningMembers } from '../../../topology/possible-standby.ts';
 import { type Context, memberOf, tagsOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import { walFreeMiB } from '../server/unfit.ts';
@@ -54,14 +53,10 @@ export function betterOff(ctx: Context, unfit: Unfit): readonly Member[] {
 }
 
 /** A member's key says nothing about WAL that it has yet to replay, so a leader needs an answer to its check. Older agents give none. */
-function isFreeOf(
-  { held, mem, obs }: Context,
-  { check, isMachineFault }: Unfit,
-  { data: { kornak } }: Member,
-): boolean {
+function isFreeOf({ held, mem, obs }: Context, { check }: Unfit, { data: { kornak } }: Member): boolean {
   if (check === undefined || held === undefined) return true;
   if (check === 'sessions' && obs.postgres.health.server.fault?.isInherited === true) return false;
-  if (kornak?.can.includes(SUCCESSOR_CHECK_CAPABILITY) !== true) return isMachineFault !== true;
+  if (kornak?.can.includes(SUCCESSOR_CHECK_CAPABILITY) !== true) return true;
   return mem.askedCheck !== undefined && kornak.passedCheck === mem.askedCheck.id;
 }
 
@@ -118,12 +113,4 @@ export function mayOthersLead({ view, me }: Context): boolean {
       reindexBar(view, name, data) === undefined &&
       (syncSet.length === 0 || containsName(syncSet, name) || view.failover.value?.candidate === name),
   );
-}
-
-/** This member may not start again, so in strict mode the successor needs another standby. */
-export function couldCommitWithoutMe({ view, config, me }: Context, successor: Member): boolean {
-  const standbys = (view === undefined ? [] : runningMembers(view)).filter(
-    ({ name, data }) => name !== me && data.replicationState === 'streaming',
-  );
-  return !blocksCommits(successor, standbys, config);
 }

@@ -34,11 +34,22 @@ export function mayRefillVolumes({ mem, obs }: Context): boolean {
   return mem.reclone?.cause === 'reinitialize' && !missing.some(({ isUnmounted }) => isUnmounted);
 }
 
-/** Describes a listed server error that has failed every new session for long enough. machine-fault.ts judges the others. */
-export function failingSessions({ obs, config }: Context): string | undefined {
+/**
+ * Describes a server error that has failed every new session for long enough, and that makes this member unfit. An error of the
+ * machine does not, because too many clients can cause it, and they would follow the primary to its successor.
+ */
+export function failingSessions(ctx: Context): string | undefined {
+  return hasMachineFault(ctx) ? undefined : lastingSessionFault(ctx);
+}
+
+function hasMachineFault({ obs }: Context): boolean {
+  return obs.postgres.health.server.fault?.kind === 'machine';
+}
+
+function lastingSessionFault({ obs, config }: Context): string | undefined {
   const { postmaster, starting, health } = obs.postgres;
   const { fault } = health.server;
-  if (fault === undefined || fault.kind === 'machine' || postmaster === undefined) return undefined;
+  if (fault === undefined || postmaster === undefined) return undefined;
   if (starting || jobHas(obs.job?.job, 'plannedStop')) return undefined;
   const lasts = fault.lastMs - fault.sinceMs >= Math.max(config.healthTimeoutMs, LIMITS.failingSessionsMs);
   return lasts ? `every new session fails: ${fault.why}` : undefined;
@@ -61,7 +72,7 @@ export function fitnessReport(ctx: Context): Pick<KornakCapabilities, 'concerns'
   const concerns = [
     ...concernOf('files', lostFilesText(ctx)),
     ...concernOf('volume', missingVolume(ctx)),
-    ...concernOf('sessions', failingSessions(ctx)),
+    ...concernOf(hasMachineFault(ctx) ? 'machine' : 'sessions', lastingSessionFault(ctx)),
     ...concernOf('restarted', ctx.nowMs < ctx.mem.restartAgainMs ? 'its shared memory was removed' : undefined),
     ...lesser,
   ];

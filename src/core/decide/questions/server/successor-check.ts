@@ -15,12 +15,10 @@ function dueLsn({ standby }: Context, lsn: Lsn): Lsn {
   return isCutOff && standby.receivedLsn < lsn ? standby.receivedLsn : lsn;
 }
 
-function passes(ctx: Context, { kind, lsn, recoveredMs = -Infinity }: NonNullable<Memory['openCheck']>): boolean {
+function passes(ctx: Context, { kind, lsn }: NonNullable<Memory['openCheck']>): boolean {
   const { freeAtLsn, silentSinceMs } = ctx.obs.postgres.health.server;
   if (essentialVolumes(ctx).some(({ state }) => state !== 'ok') || missingVolume(ctx) !== undefined) return false;
   if (kind === 'sessions' && silentSinceMs !== undefined) return false;
-  // A fault of all machines usually ends on all of them, and the leader may notice that after this standby does.
-  if (kind === 'sessions' && ctx.nowMs - recoveredMs < LIMITS.recoveredStandbyMs) return false;
   const checkedLsn = kind === 'sessions' ? freeAtLsn : ctx.standby?.replayedLsn;
   return checkedLsn !== undefined && dueLsn(ctx, lsn) - checkedLsn <= LIMITS.partialRecordBytes;
 }

@@ -13,8 +13,7 @@ import { LIMITS } from '../../context/limits.ts';
 import { asError, asWarning, type EventDraft, type Ruling } from '../../context/ruling.ts';
 import { brokenLink } from '../../questions/leader/broken-link.ts';
 import { lastingLockout } from '../../questions/leader/locked-out.ts';
-import { betterOff, couldCommitWithoutMe } from '../../questions/members/could-lead.ts';
-import { machineFault } from '../../questions/server/machine-fault.ts';
+import { betterOff } from '../../questions/members/could-lead.ts';
 import { missingVolumeProblem, needsRestart } from '../../questions/server/own-fitness.ts';
 import { storageBarsStart, unfitOf, walFreeMiB } from '../../questions/server/unfit.ts';
 
@@ -35,7 +34,7 @@ function unfitLeader(ctx: Context): UnfitLeader | undefined {
   const { held, mem } = ctx;
   if (ctx.paused || held === undefined || mem.servingTerm !== held.term || mem.switchover !== undefined)
     return undefined;
-  const unfit = unfitOf(ctx) ?? upgradedInPlace(ctx) ?? machineFault(ctx);
+  const unfit = unfitOf(ctx) ?? upgradedInPlace(ctx);
   const other = unfit === undefined ? undefined : betterOff(ctx, unfit)[0]?.name;
   return unfit === undefined || other === undefined ? undefined : { held, unfit, other };
 }
@@ -196,10 +195,7 @@ export function handOver(ctx: Context): Ruling | undefined {
   if (it?.unfit.canShutDown !== true || ctx.primary === undefined || ctx.obs.job !== undefined) return undefined;
   if (ctx.nowMs < ctx.mem.handOverAgainMs || needsRestart(ctx)) return undefined;
   const streaming = new Set(ctx.primary.senders.filter(({ state }) => state === 'streaming').map(({ name }) => name));
-  const { isMachineFault = false } = it.unfit;
-  const candidate = betterOff(ctx, it.unfit).find(
-    (member) => streaming.has(member.name) && (!isMachineFault || couldCommitWithoutMe(ctx, member)),
-  )?.name;
+  const candidate = betterOff(ctx, it.unfit).find(({ name }) => streaming.has(name))?.name;
   if (candidate === undefined) return undefined;
   const why = `${it.unfit.why}; ${candidate} ${it.unfit.kind === 'full' ? 'has more free space' : 'is healthier'}`;
   const switchover: Memory['switchover'] = {
@@ -213,11 +209,7 @@ export function handOver(ctx: Context): Ruling | undefined {
   return {
     why: `switchover to ${candidate}: ${why}`,
     steps: [stopForCandidate(ctx, candidate, { why })],
-    memory: {
-      switchover,
-      handOverAgainMs: ctx.nowMs + LIMITS.handOverAgainMs,
-      ...(isMachineFault && { machineHandover: { term: it.held.term, sinceMs: ctx.nowMs } }),
-    },
+    memory: { switchover, handOverAgainMs: ctx.nowMs + LIMITS.handOverAgainMs },
     events: [unfitEvent(ctx, { ...it, other: candidate })],
     wakeInMs: LIMITS.paceMs,
   };
