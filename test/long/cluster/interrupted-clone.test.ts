@@ -22,7 +22,7 @@ test('it copies again if it has its marker, and keeps the files that are not its
   const validate = () => runKornak(['--validate-config', '-i', b.file]);
   expect(await validate()).toMatchObject({ code: 1, stderr: expect.stringContaining('KN3302') });
 
-  shell('echo clone > "$0.kornak/unfinished"; touch "$0/PG_VERSION" "$0/pg_wal"');
+  shell('echo clone > "$0.kornak/unfinished"');
   expect(await validate()).toMatchObject({ code: 0 });
   b.start();
   await cluster.streaming();

@@ -11,7 +11,6 @@ import {
   renameSync,
   rmSync,
   truncateSync,
-  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
@@ -36,12 +35,6 @@ function mountsRefused(): string | undefined {
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
-}
-
-/** A real clone writes its marker before its files. */
-function backdateMarker({ options }: PostgresMember): void {
-  const before = new Date(Date.now() - 60_000);
-  utimesSync(join(options.stateDir, 'unfinished'), before, before);
 }
 
 const refused = mountsRefused();
@@ -164,7 +157,6 @@ describe('setting data aside', () => {
     rmSync(join(b.options.dataDir, 'global/pg_control'));
     writeFileSync(join(b.options.stateDir, 'unfinished'), 'clone\n');
     writeFileSync(join(b.options.stateDir, 'clone-tablespaces'), space);
-    backdateMarker(b);
     await b.done({ kind: 'setAside', work: 'clone' });
     expect(readdirSync(space)).toEqual([]);
     await b.done(copy());
@@ -249,7 +241,6 @@ describe('setting data aside', () => {
       expect((await m.problem({ kind: 'setAside', work: 'clone' })).code).toBe(POSTGRES_ERRORS.noRoomToKeep.code);
       rmSync(join(m.options.dataDir, 'global/pg_control'));
       // Neither is a file deleted that no clone writes. A small one is copied to the state directory.
-      backdateMarker(m);
       expect((await m.problem({ kind: 'setAside', work: 'clone' })).code).toBe(
         POSTGRES_ERRORS.unknownFilesTooLarge.code,
       );

@@ -1,10 +1,16 @@
 // What counts as part of an interrupted copy, and what is kept.
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import { tmpdir, uptime } from 'node:os';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { SystemClock } from '../../../src/agent/system-clock.ts';
-import { coverFiles, markKept, markUnfinished } from '../../../src/postgres/access/data/unfinished-mark.ts';
+import {
+  coverFiles,
+  markKept,
+  markMoving,
+  markUnfinished,
+  mayLackVersion,
+} from '../../../src/postgres/access/data/unfinished-mark.ts';
 import { keepUnknownFiles } from '../../../src/postgres/jobs/directories/unknown-files.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 
@@ -52,41 +58,55 @@ test('files with other names are kept, also in a tablespace, and the log says wh
   expect(options.note).toHaveBeenCalledWith(expect.stringMatching(/exports.*space\.unknown-files-.*KN5250/), 'WARNING');
 });
 
-test("files with a name that the source's data directory has are part of the copy, unless they are older", async () => {
-  const { options, date, write, kept } = member();
+test("files with a name that the source's data directory has are part of the copy", async () => {
+  const { options, write, kept } = member();
   await markUnfinished(options, 'clone');
   const names = ['base', 'pglog', 'server.crt'];
   writeFileSync(join(options.stateDir, 'clone-entries.json'), JSON.stringify({ version: 1, names }));
   write(...HALF_COPY, 'data/pglog/old.log', 'data/server.crt', 'data/letter.txt');
-  date('data/server.crt', Date.now() - HOUR_MS);
-  expect(await kept()).toEqual(['data/letter.txt', 'data/server.crt']);
+  expect(await kept()).toEqual(['data/letter.txt']);
 });
 
-test.each([
-  ['pg_basebackup', ['basebackup'], ['data/base']],
-  ['a method that may keep old times', [{ name: 'restore' }], []],
-])('a half-unpacked backup with old times, after %s', async (_, replicaMethods, expected) => {
-  const { options, date, write, kept } = member({ replicaMethods });
-  await markUnfinished(options, 'clone');
-  write(...HALF_COPY);
-  date('data/base/5/1259', Date.now() - HOUR_MS);
-  expect(await kept()).toEqual(expected);
-});
-
-test('files that are older than the marker are kept, whatever the method', async () => {
-  const { options, date, write, kept } = member({ replicaMethods: [{ name: 'restore' }] });
-  write('data/base/5/1259');
-  await markUnfinished(options, 'clone');
-  date('state/unfinished', Date.now() + HOUR_MS);
-  expect(await kept()).toEqual(['data/base']);
-});
-
-test('files that were written after the boot are kept, if the copy began before it', async () => {
+test.each([-HOUR_MS, HOUR_MS])('a copy is recognized although the clock has moved by %i ms', async (stepMs) => {
   const { options, date, write, kept } = member();
   await markUnfinished(options, 'clone');
-  date('state/unfinished', Date.now() - uptime() * 1_000 - HOUR_MS);
-  write('data/base/5/1259');
-  expect(await kept()).toEqual(['data/base']);
+  write(...HALF_COPY);
+  for (const path of ['data/base', 'data/base/5/1259']) date(path, Date.now() + stepMs);
+  expect(await kept()).toEqual([]);
+});
+
+test('a marker of an earlier release has no path, and covers the configured directory', async () => {
+  const { options, write, kept } = member();
+  write(...HALF_COPY, 'data/letter.txt', 'state/unfinished');
+  writeFileSync(join(options.stateDir, 'unfinished'), 'clone\n');
+  expect(await mayLackVersion(options)).toBe(true);
+  expect(await kept()).toEqual(['data/letter.txt']);
+});
+
+test('a marker covers its directory under another name too', async () => {
+  const { home, options, write, kept } = member();
+  write(...HALF_COPY);
+  symlinkSync(options.dataDir, join(home, 'link'));
+  await markUnfinished({ ...options, dataDir: join(home, 'link') }, 'clone');
+  expect(await mayLackVersion(options)).toBe(true);
+  expect(await kept()).toEqual([]);
+});
+
+test('a marker for another data directory covers only the recorded tablespaces', async () => {
+  const { home, options, write, kept } = member();
+  await markUnfinished({ ...options, dataDir: join(home, 'former') }, 'clone');
+  writeFileSync(join(options.stateDir, 'clone-tablespaces'), join(home, 'space'));
+  write('data/PG_VERSION', 'data/base/5/1259', 'space/PG_15_202209061/5/16385', 'space/exports/a.csv');
+  expect(await mayLackVersion(options)).toBe(false);
+  expect(await kept()).toEqual(['data/PG_VERSION', 'data/base', 'space/exports']);
+});
+
+test('a marker that is restored after a failed move has its own path again', async () => {
+  const { home, options } = member();
+  await markUnfinished({ ...options, dataDir: join(home, 'former') }, 'clone');
+  const restore = await markMoving(options, '.diverged');
+  await restore();
+  expect(await mayLackVersion(options)).toBe(false);
 });
 
 test('old data that was given up is not kept, but a file that was added later is', async () => {

@@ -3,6 +3,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { UnfinishedWork } from '../../../core/model/local-postgres.ts';
 import type { PostgresOptions } from '../base/options.ts';
+import { realPath } from '../processes/find-postmaster.ts';
 import {
   ensureDirectory,
   exists,
@@ -46,8 +47,9 @@ export async function interruptedMove(options: Place): Promise<string | undefine
 async function replaceMark(options: Place, text: string): Promise<() => Promise<void>> {
   const before = await readIfPresent(markOf(options));
   const covered = (await readIfPresent(coveredOf(options))) ?? '';
+  const path = await readIfPresent(markedPathOf(options));
   await writeMark(options, text);
-  return () => (before === undefined ? clearUnfinished(options) : writeMark(options, before, covered));
+  return () => (before === undefined ? clearUnfinished(options) : writeMark(options, before, covered, path));
 }
 
 /** From now on the data directory counts as empty, and is never started. */
@@ -64,8 +66,10 @@ export function keptFrom(text: string): KeptData | undefined {
   return format === KEPT_FORMAT ? { work: WORKS.find((known) => known === work) ?? 'diverged', record } : undefined;
 }
 
-async function writeMark(options: Place, text: string, covered?: string): Promise<void> {
+async function writeMark(options: Place, text: string, covered?: string, path = pathText(options)): Promise<void> {
   await ensureDirectory(options.stateDir, options.runAs);
+  // The path has a file of its own, because earlier releases read the marker's whole text.
+  await writeFileIfChanged({ path: markedPathOf(options), mode: 0o600, owner: options.runAs }, path);
   await writeFileIfChanged({ path: markOf(options), mode: 0o600, owner: options.runAs }, text);
   await coverFiles(options, covered);
 }
@@ -87,21 +91,34 @@ export async function isMarkOutdated(options: Place): Promise<boolean> {
   return digest !== undefined && digest !== (await readIfPresent(coveredOf(options)));
 }
 
-export interface CopyMark {
-  /** begun: a copy into empty directories began at `atMs`. covered: the files that were there at `atMs` may be deleted or overwritten. */
-  readonly kind: 'begun' | 'covered';
-  readonly atMs: number;
+function pathText({ dataDir }: Pick<Place, 'dataDir'>): string {
+  return `path-v1 ${realPath(dataDir)}\n`;
 }
 
-/** Undefined unless the marker is that of a clone, and still describes the data directory. */
+/** Whether `data_dir` has changed since the marker was written. A marker without a path covers the configured directory. */
+async function marksOtherDirectory(options: Pick<Place, 'dataDir' | 'stateDir'>): Promise<boolean> {
+  const path = await readIfPresent(markedPathOf(options));
+  return path !== undefined && path !== pathText(options);
+}
+
+export type CopyMark =
+  /** A copy into empty directories began. */
+  | { readonly kind: 'begun' }
+  /** The files that were there at `atMs` may be deleted or overwritten. */
+  | { readonly kind: 'covered'; readonly atMs: number }
+  /** The marker was written for another data directory. It still covers the recorded WAL directory and tablespaces. */
+  | { readonly kind: 'elsewhere' };
+
+/** Undefined unless the marker is that of a clone, and the data directory holds no other cluster. */
 export async function copyMark(options: Place): Promise<CopyMark | undefined> {
   const text = (await readIfPresent(markOf(options))) ?? '';
   const kept = keptFrom(text);
   if ((kept?.work ?? unfinishedFrom(text)) !== 'clone' || (await isMarkOutdated(options))) return undefined;
+  if (await marksOtherDirectory(options)) return { kind: 'elsewhere' };
   const covered = await readIfPresent(coveredOf(options));
-  const isBegun = kept === undefined && (covered ?? '') === '';
-  const { mtimeMs } = await stat(isBegun || covered === undefined ? markOf(options) : coveredOf(options));
-  return { kind: isBegun ? 'begun' : 'covered', atMs: mtimeMs };
+  if (kept === undefined && (covered ?? '') === '') return { kind: 'begun' };
+  const { mtimeMs } = await stat(covered === undefined ? markOf(options) : coveredOf(options));
+  return { kind: 'covered', atMs: mtimeMs };
 }
 
 async function controlDigest({ dataDir }: Place): Promise<string | undefined> {
@@ -115,6 +132,7 @@ async function controlDigest({ dataDir }: Place): Promise<string | undefined> {
 export async function clearUnfinished(options: Pick<PostgresOptions, 'stateDir'>): Promise<void> {
   await removeFile(markOf(options));
   await removeFile(coveredOf(options));
+  await removeFile(markedPathOf(options));
 }
 
 /** The interrupted work, if any. */
@@ -126,7 +144,8 @@ export async function unfinishedWork(options: Pick<PostgresOptions, 'stateDir'>)
 /** Whether the marked work explains a missing or empty PG_VERSION. pg_rewind overwrites that file, but never removes it. */
 export async function mayLackVersion(options: Pick<PostgresOptions, 'dataDir' | 'stateDir'>): Promise<boolean> {
   const text = await readIfPresent(markOf(options));
-  return text !== undefined && (text.trim() !== 'rewind' || (await exists(join(options.dataDir, 'PG_VERSION'))));
+  if (text === undefined || (await marksOtherDirectory(options))) return false;
+  return text.trim() !== 'rewind' || exists(join(options.dataDir, 'PG_VERSION'));
 }
 
 /** Parses the marker. An unknown one counts as a rewind, whose data is handled most carefully. */
@@ -140,4 +159,8 @@ function markOf(options: Pick<PostgresOptions, 'stateDir'>): string {
 
 function coveredOf(options: Pick<PostgresOptions, 'stateDir'>): string {
   return `${markOf(options)}-control`;
+}
+
+function markedPathOf(options: Pick<PostgresOptions, 'stateDir'>): string {
+  return `${markOf(options)}-path`;
 }

@@ -65,7 +65,6 @@ export async function clone(context: JobContext, job: Clone): Promise<JobFacts> 
   // The data directory is cleared before the tablespaces, and the agent may have died in between.
   if ((await unfinishedWork(options)) === 'clone') {
     await emptyTablespaces(options);
-    // The marker's time must be that of the new copy.
     await clearUnfinished(options);
   }
   // The list of an earlier clone must not be used with the marker of this one.

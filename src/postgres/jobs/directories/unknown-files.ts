@@ -1,13 +1,9 @@
 // Saves the files that someone else has put beside an interrupted copy, because the copy itself may be deleted.
-import type { Stats } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
-import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { fileTime } from '../../../system/file-time.ts';
-import { walkTree } from '../../../system/file-tree.ts';
 import { JobFailure } from '../../access/base/job-failure.ts';
-import type { PostgresOptions } from '../../access/base/options.ts';
 import { withHint } from '../../access/base/problems.ts';
 import { isEmptyDirectory } from '../../access/data/data-directory.ts';
 import { beginRelocation, finishRelocation, planRelocation } from '../../access/data/relocate.ts';
@@ -27,8 +23,6 @@ const IN_DATA_DIRECTORY = [
 ];
 /** The same for a tablespace, and for a WAL directory. */
 const IN_LINKED_DIRECTORY = [/^PG_\d+_\d+$/, /^([0-9A-F]{8,24}(\..+)?|archive_status|summaries)$/];
-/** File systems round their times differently. */
-const TOLERANCE_MS = 2_000;
 const NAMES_SHOWN = 5;
 
 /** Moves everything that the marked copy cannot have written out of its directories. Throws if there is no room to keep that. */
@@ -39,39 +33,35 @@ export async function keepUnknownFiles(context: JobContext): Promise<void> {
   const dataDir = realPath(options.dataDir);
   // Only a copy that has begun can have written the source's own files, such as certificates or logs.
   const ofSource = new Set(mark.kind === 'begun' ? await notedEntries(options) : []);
-  for (const dir of [dataDir, ...(await notedDirectories(options)).map((path) => realPath(path))]) {
-    if (await isEmptyDirectory(dir)) continue;
-    const [patterns, isSpared] =
-      dir === dataDir
-        ? [IN_DATA_DIRECTORY, (name: string): boolean => name === 'lost+found']
-        : [IN_LINKED_DIRECTORY, isForeignEntry];
-    const unknown: string[] = [];
-    for (const name of (await readdir(dir)).filter((each) => !isSpared(each))) {
-      const hasKnownName = patterns.some((pattern) => pattern.test(name)) || (dir === dataDir && ofSource.has(name));
-      if (!(await isOwn(context, mark, join(dir, name), hasKnownName))) unknown.push(name);
-    }
-    if (unknown.length > 0) await moveOut(context, dir, unknown.toSorted());
+  const isOfCopy = (name: string): boolean =>
+    mark.kind !== 'elsewhere' && (matches(IN_DATA_DIRECTORY, name) || ofSource.has(name));
+  await keepOthers(context, mark, dataDir, (name) => name === 'lost+found' || isOfCopy(name));
+  for (const dir of await notedDirectories(options))
+    await keepOthers(
+      context,
+      mark,
+      realPath(dir),
+      (name) => isForeignEntry(name) || matches(IN_LINKED_DIRECTORY, name),
+    );
+}
+
+function matches(patterns: readonly RegExp[], name: string): boolean {
+  return patterns.some((pattern) => pattern.test(name));
+}
+
+async function keepOthers(
+  context: JobContext,
+  mark: CopyMark,
+  dir: string,
+  stays: (name: string) => boolean,
+): Promise<void> {
+  if (await isEmptyDirectory(dir)) return;
+  const unknown: string[] = [];
+  for (const name of (await readdir(dir)).filter((each) => !stays(each))) {
+    const isGivenUp = mark.kind === 'covered' && (await lstat(join(dir, name))).ctimeMs <= mark.atMs;
+    if (!isGivenUp) unknown.push(name);
   }
-}
-
-async function isOwn(context: JobContext, mark: CopyMark, path: string, hasKnownName: boolean): Promise<boolean> {
-  const stats = await lstat(path);
-  if (mark.kind === 'covered') return hasKnownName || stats.ctimeMs <= mark.atMs;
-  const isOfCopy = timeTest(context.options, mark.atMs);
-  if (!hasKnownName || !isOfCopy(stats)) return false;
-  if (!stats.isDirectory()) return true;
-  for await (const entry of walkTree(path, { signal: context.deadline.signal }))
-    if (!isOfCopy(await lstat(entry.path))) return false;
-  return true;
-}
-
-/** A copy writes its files after its marker, and nothing after the next boot. Only pg_basebackup is known to keep no old times. */
-function timeTest({ clock, replicaMethods = [], namedMethods = {} }: PostgresOptions, beganMs: number) {
-  const mayKeepTimes = [...replicaMethods, ...Object.values(namedMethods)].some((method) => method !== 'basebackup');
-  const bootMs = Date.parse(clock.wallAt()) - uptime() * 1_000;
-  const endMs = bootMs > beganMs ? bootMs : Infinity;
-  return ({ ctimeMs, mtimeMs, birthtimeMs }: Stats): boolean =>
-    (mayKeepTimes ? ctimeMs : mtimeMs) >= beganMs - TOLERANCE_MS && Math.max(mtimeMs, birthtimeMs) <= endMs;
+  if (unknown.length > 0) await moveOut(context, dir, unknown.toSorted());
 }
 
 async function moveOut(context: JobContext, dir: string, names: readonly string[]): Promise<void> {
