@@ -11,6 +11,7 @@ import { comparePositions } from '../model/lsn.ts';
 import { predatesRestore, stoppedProblem, unfinishedRestore } from '../model/restore.ts';
 import { isNeverLeader } from '../model/tags.ts';
 import { decodeDynamicConfig } from '../settings/dynamic-config.ts';
+import { reportsLostData } from './recovery-plan.ts';
 
 export interface NoPrimary {
   readonly reason: string;
@@ -127,8 +128,11 @@ function noCandidate(view: ClusterView, field: readonly Contender[], fallback: s
   if (field.length === 0)
     return { reason: 'no agent is running', hint: `${start} and the other members, then ${RECOVER}` };
   const bars = field.map(({ name, bars: [first] }) => `${name}: ${first}`);
+  const reason = `no member may be promoted (${bars.join('; ')})`;
+  if (fallback !== undefined && reportsLostData(fallback, view))
+    return { reason, hint: `start the other members, or ${RECOVER}` };
   return {
-    reason: `no member may be promoted (${bars.join('; ')})`,
+    reason,
     hint: `${start}, or ${fallback === undefined ? RECOVER : `${failover(fallback)} to accept possible data loss`}`,
   };
 }

@@ -3,9 +3,12 @@ import type { ClusterView, MemberData } from '../model/cluster.ts';
 import { hasLostFiles } from '../model/fitness.ts';
 import type { RecoveryFacts, RecoveryPlan } from './recovery-plan.ts';
 
-/** promote: run a manual failover. start: repair what keeps PostgreSQL down. untag: allow the member to lead. */
+/**
+ * promote: run a manual failover. start: repair what keeps PostgreSQL down. untag: allow the member to lead.
+ * await: bring back the plan's unseen members instead of promoting this one.
+ */
 export interface RecoveryAdvice {
-  readonly kind: 'promote' | 'start' | 'untag';
+  readonly kind: 'promote' | 'start' | 'untag' | 'await';
   readonly member: string;
 }
 
@@ -16,7 +19,7 @@ export function awaitsManualFailover(data: MemberData | undefined): boolean {
 
 /** Undefined if an intact primary is running, if etcd is unreachable, or if no member that answered has data. */
 export function recoveryAdvice(
-  { winner, fallback, tagged }: RecoveryPlan,
+  { winner, fallback, tagged, unseen }: RecoveryPlan,
   all: readonly RecoveryFacts[],
   view: ClusterView | undefined,
 ): RecoveryAdvice | undefined {
@@ -27,7 +30,11 @@ export function recoveryAdvice(
     return tagged && view.leader === undefined ? { kind: 'untag', member: tagged.name } : undefined;
   const { name: member, server } = chosen;
   if (server === 'primary' && tagged !== undefined) return { kind: 'untag', member: tagged.name };
-  const isStopped = server === 'down' && !awaitsManualFailover(view.members.find(({ name }) => name === member)?.data);
-  if (isStopped || server === 'starting') return { kind: 'start', member };
-  return view.leader === undefined ? { kind: 'promote', member } : undefined;
+  if (needsStart(chosen, view)) return { kind: 'start', member };
+  return view.leader === undefined ? { kind: unseen === undefined ? 'promote' : 'await', member } : undefined;
+}
+
+function needsStart({ name, server }: RecoveryFacts, view: ClusterView): boolean {
+  if (server !== 'down') return server === 'starting';
+  return !awaitsManualFailover(view.members.find((member) => member.name === name)?.data);
 }

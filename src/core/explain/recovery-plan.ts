@@ -1,5 +1,13 @@
+import { slotNameOf } from '../basics/slot-name.ts';
 import { electionOrder } from '../election/order.ts';
-import { bytesBehind, hasPatroniReported, holdsEverything, wasPutBack, whoLedSince } from '../election/remembered.ts';
+import {
+  bytesBehind,
+  hasPatroniReported,
+  holdsEverything,
+  ledLast,
+  wasPutBack,
+  whoLedSince,
+} from '../election/remembered.ts';
 import { containsName, currentVotes, syncSetOf } from '../election/sync-set.ts';
 import { unlistedBar } from '../election/unlisted.ts';
 import type { ClusterView } from '../model/cluster.ts';
@@ -39,14 +47,23 @@ export interface RecoveryPlan {
   readonly missing: string | undefined;
   /** The member that could lead with possible data loss, and what would be lost. */
   readonly fallback: { readonly name: string; readonly price: string } | undefined;
+  /** The absent members that may be intact, if `fallback` has lost files or is an older copy. Its promotion would overwrite them. */
+  readonly unseen?: readonly string[];
   /** The best member that only its tags exclude, if no other has intact data, and what its promotion might lose. */
   readonly tagged?: { readonly name: string; readonly price: string | undefined } | undefined;
 }
 
 type Candidate = RecoveryFacts & { readonly position: WalPosition };
 
-/** Finds the safe winner among the members that answered. Without etcd, only a running primary can be one. */
-export function planRecovery(all: readonly RecoveryFacts[], view: ClusterView | undefined): RecoveryPlan {
+/**
+ * Finds the safe winner among the members that answered. Without etcd, only a running primary can be one. `silent` names the
+ * members that were asked in vain.
+ */
+export function planRecovery(
+  all: readonly RecoveryFacts[],
+  view: ClusterView | undefined,
+  silent: readonly string[] = [],
+): RecoveryPlan {
   const serving = all.find((each) => each.server === 'primary' && isCurrentPrimary(each, all, view));
   const members = inElectionOrder(candidatesOf(all, view), view);
   const lost = members.filter(({ name }) => hasLostFiles(view?.members.find((each) => each.name === name)?.data));
@@ -54,7 +71,41 @@ export function planRecovery(all: readonly RecoveryFacts[], view: ClusterView | 
   if (serving !== undefined) return withPrimary(serving.name, lost, intact);
   const fit = intact.filter(mayLead);
   const plan = fit.length === 0 ? withoutCandidate(intact, lost, view) : withCandidates(fit, view);
-  return { ...plan, why: [plan.why, ...lost.map(({ name }) => `${name} has lost files`)].join('; ') };
+  const why = [plan.why, ...lost.map(({ name }) => `${name} has lost files`)].join('; ');
+  const fallback = members.find(({ name }) => name === plan.fallback?.name);
+  const unseen = view && fallback && hasLostData(fallback, view) ? unseenMembers(all, view, silent) : [];
+  return { ...plan, why, ...(unseen.length > 0 && { unseen, missing: unseen.join(', ') }) };
+}
+
+function hasLostData({ name, position, isExact }: Candidate, view: ClusterView): boolean {
+  return reportsLostData(name, view) || (isExact && wasPutBack(name, view, position));
+}
+
+/** Its key says that it has lost files, or that it was the last leader and now lacks WAL, as after the restore of an older copy. */
+export function reportsLostData(name: string, view: ClusterView): boolean {
+  const data = view.members.find((member) => member.name === name)?.data;
+  const wal = data?.kornak?.wal?.state;
+  return hasLostFiles(data) || (ledLast(name, view) && (wal === 'lost' || wal === 'incomplete'));
+}
+
+/** The known members that did not answer, and that report no loss. One that only a retained slot shows gets the slot's name. */
+function unseenMembers(
+  answered: readonly RecoveryFacts[],
+  view: ClusterView,
+  silent: readonly string[],
+): readonly string[] {
+  const known = [
+    ...view.members.map(({ name }) => name),
+    ...silent,
+    ...syncSetOf(view),
+    ...Object.keys(view.failsafe.value ?? {}),
+    ...view.status.retainSlots,
+  ];
+  const slots = known.map((name) => slotNameOf(name));
+  const seen = new Set(answered.map(({ name }) => slotNameOf(name)));
+  return known
+    .filter((name, index) => slots.indexOf(slotNameOf(name)) === index)
+    .filter((name) => !seen.has(slotNameOf(name)) && !reportsLostData(name, view));
 }
 
 /** A primary that has lost files keeps running only while no member may replace it. */

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { whyNoPrimary } from '../../../src/core/explain/no-primary.ts';
 import { recoveryAdvice } from '../../../src/core/explain/recovery-advice.ts';
 import { planRecovery, type RecoveryFacts } from '../../../src/core/explain/recovery-plan.ts';
+import type { WalState } from '../../../src/core/model/wal-report.ts';
 import { at, configKey, leaderKey, member, SYSTEM_ID, syncOf, view } from '../../support/core-builders.ts';
 
 function facts(name: string, lsn: number, more: Partial<RecoveryFacts> = {}): RecoveryFacts {
@@ -170,7 +172,41 @@ describe('the advice', () => {
   });
 
   test('never calls a member that has lost files safe, but offers it as the last resort', () => {
-    expect(advised([stopped])).toEqual({ winner: undefined, kind: 'promote', member: 'a' });
+    const empty = ['b', 'c'].map((name) => facts(name, 0, { server: 'no data', position: undefined }));
+    expect(advised([stopped, ...empty])).toEqual({ winner: undefined, kind: 'promote', member: 'a' });
+  });
+
+  const reporting = (state: WalState) => member('a', { kornak: { protocol: 1, can: [], wal: { state } } });
+  const farAhead = { last: { ...last(false), value: { ...last(false).value, lsn: at(900_000_000) } } };
+
+  test.each([
+    ['has lost files', stopped, { members: [lost] }],
+    ['has lost WAL', { ...stopped, walProblem: 'lost' }, { members: [reporting('lost')] }],
+    ['lacks confirmed WAL', facts('a', 900, { walProblem: 'incomplete' }), { members: [reporting('incomplete')] }],
+    ['is far behind its own last position', facts('a', 1000), farAhead],
+  ])('is to bring the others back if the last leader %s', (_, own, more) => {
+    const cluster = view({ sync: sync(), last: last(false), ...more });
+    const plan = planRecovery([own], cluster);
+    expect(plan).toMatchObject({ winner: undefined, missing: 'b, c', fallback: { name: 'a' } });
+    expect(recoveryAdvice(plan, [own], cluster)).toEqual({ kind: 'await', member: 'a' });
+  });
+
+  test('in the reason for an outage is no failover to a last leader that lacks its own WAL', () => {
+    const members = [{ ...reporting('incomplete'), data: { ...reporting('incomplete').data, xlogLocation: at(900) } }];
+    const { hint } = whyNoPrimary(view({ sync: sync(), last: last(false), members })) ?? {};
+    expect(hint).toContain('recover --plan');
+    expect(hint).not.toContain('failover');
+  });
+
+  test('knows absent members without /sync, names each once, and leaves out those that have lost files too', () => {
+    const status = { ...view().status, retainSlots: ['a', 'db_2', 'db_3', 'e'] };
+    const cluster = view({ status, members: [lost, { ...lost, name: 'e' }] });
+    expect(planRecovery([stopped], cluster, ['db-2']).missing).toBe('db-2, db_3');
+  });
+
+  test('is still a failover to a replica that only lags behind an absent leader', () => {
+    const [all, cluster] = [[facts('b', 900)], view({ ...farAhead, members: [member('b')] })];
+    expect(recoveryAdvice(planRecovery(all, cluster, ['a']), all, cluster)).toEqual({ kind: 'promote', member: 'b' });
   });
 
   test('is no failover to a server that is down for another reason, because that would be refused', () => {

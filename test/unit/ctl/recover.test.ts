@@ -4,7 +4,7 @@ import { explainCandidates } from '../../../src/ctl/commands/explain/explain-can
 import { flushSwitchover } from '../../../src/ctl/commands/flush/flush-switchover.ts';
 import { recover } from '../../../src/ctl/commands/recover/recover.ts';
 import { Refusal } from '../../../src/system/refusal.ts';
-import { aSession, BATMAN, ETCD_DOWN, failure } from './a-session.ts';
+import { aSession, BATMAN, ETCD_DOWN, failure, readingOf } from './a-session.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 
 const answered = (status: number, body: string): ApiReply => ({ kind: 'answered', status, body });
@@ -50,6 +50,26 @@ describe('recover --plan', () => {
     expect(session.terminal.text).toContain('No data from postgresql0: refused');
     expect(session.terminal.text).toContain('Candidate with possible data loss: postgresql1');
     expect(session.terminal.text).toContain('960 bytes');
+  });
+
+  test('gives no command that would overwrite an absent member with an older copy', async () => {
+    const { revision } = readingOf(DOWN).view.term;
+    const last = JSON.stringify({ name: 'postgresql0', reign: revision, timeline: 1, lsn: 67108960, final: false });
+    const planned = async (isJson: boolean): Promise<string> => {
+      const session = aSession({
+        clusters: { batman: { ...DOWN, 'kornak/last': last } },
+        api: ({ url }) =>
+          url.includes('38008')
+            ? answered(200, document('postgresql0', 1000))
+            : { kind: 'unreachable', why: 'refused' },
+      });
+      expect(await recover({ ...options, isJson }, session)).toBe(1);
+      return session.terminal.text;
+    };
+    expect(JSON.parse(await planned(true))).toMatchObject({ missing: 'postgresql1', command: null });
+    const text = await planned(false);
+    expect(text).toMatch(/Bring back postgresql1[^]*gone for good.*--candidate postgresql0[^]*overwritten/);
+    expect(text).not.toContain('run: kornakctl');
   });
 
   test('prints the plan as JSON', async () => {

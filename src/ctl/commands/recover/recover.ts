@@ -68,7 +68,8 @@ async function find(cluster: string, urls: readonly string[], session: Session):
     .filter((each) => each.kind === 'silent')
     .filter((each) => each.name === undefined || !facts.has(each.name));
   const [failsafeLeader] = gathered.flatMap((each) => (each.kind === 'facts' ? (each.failsafeLeader ?? []) : []));
-  const plan = withFailsafe(planRecovery([...facts.values()], view), failsafeLeader);
+  const silentNames = silent.flatMap(({ name }) => name ?? []);
+  const plan = withFailsafe(planRecovery([...facts.values()], view, silentNames), failsafeLeader);
   return {
     cluster,
     isAbsent: 'view' in reading && reading.isAbsent === true,
@@ -93,7 +94,17 @@ function failoverCommand(cluster: string, member: string): string {
   return `kornakctl failover ${cluster} --candidate ${member} --force`;
 }
 
-function adviceText({ cluster, facts }: Found, { kind, member }: RecoveryAdvice): string {
+function bringBackText(cluster: string, candidate: string, unseen: readonly string[]): string {
+  const names = unseen.join(', ');
+  return [
+    `Bring back ${names}, which may have the data that ${candidate} has lost. Start the machine and its agent, and run this command again.`,
+    `Only if ${names} ${unseen.length === 1 ? 'is' : 'are'} gone for good, promote ${candidate} with "${failoverCommand(cluster, candidate)}".`,
+    `After that, the data on ${names} would be overwritten with that of ${candidate} as soon as it returns.`,
+  ].join('\n');
+}
+
+function adviceText({ cluster, facts, plan }: Found, { kind, member }: RecoveryAdvice): string {
+  if (kind === 'await') return bringBackText(cluster, member, plan.unseen ?? []);
   if (kind === 'promote') return `To promote ${member} now, run: ${failoverCommand(cluster, member)}`;
   const again = 'If the cluster then has no primary, run this command again.';
   const why = facts.find(({ name }) => name === member)?.why ?? 'nothing';
