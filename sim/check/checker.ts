@@ -1,6 +1,8 @@
+import { syncSetOf } from '../../src/core/election/sync-set.ts';
 import type { Tags } from '../../src/core/model/cluster.ts';
 import { isNeverLeader } from '../../src/core/model/tags.ts';
 import { FOREIGN_SYSTEM_ID, holds } from '../database/disk.ts';
+import { reportedLoss } from '../database/lost-files.ts';
 import { contains, normalized, type WalEnd, walEndToText } from '../database/wal.ts';
 import type { PgHost, PgServer, Witness } from '../database/world.ts';
 import type { Agenda } from '../time/agenda.ts';
@@ -25,6 +27,8 @@ import { DamageCheck } from './damage-check.ts';
 const PROMOTE_MS = 260;
 /** The guard's reaction time: its timer plus the kill. */
 const KILL_MS = 15;
+/** A wait can be this much shorter on a machine whose clock runs fast. */
+const FAST_CLOCK = 0.9;
 
 type MemberOf = (name: string) => (Fencers & { readonly tags: Tags }) | undefined;
 
@@ -67,6 +71,7 @@ export class Checker implements Witness {
   readonly pause: PauseCheck;
   private readonly promoteMs: number;
   private readonly isGuarded: boolean;
+  private readonly lostFilesWaitMs: number;
   readonly losses: LossCheck;
   readonly promotions: PromotionCheck;
 
@@ -107,6 +112,7 @@ export class Checker implements Witness {
       fail,
     });
     this.isGuarded = context.options.isGuarded !== false;
+    this.lostFilesWaitMs = context.options.primaryStartTimeoutMs * FAST_CLOCK;
     this.promoteMs = PROMOTE_MS + (context.options.slowRate > 0 ? BUDGETS.confirm : 0);
   }
 
@@ -235,7 +241,7 @@ export class Checker implements Witness {
 
   private isGarbageConfirmed({ server }: PgHost): boolean {
     if (server?.garblesFrom === undefined) return false;
-    return [...this.hosts.values()].some(({ disk }) => disk.files?.garbledFrom !== undefined);
+    return [...this.hosts.values()].some((each) => (each.server ?? each.disk).files?.garbledFrom !== undefined);
   }
 
   fenced(host: PgHost): void {
@@ -295,21 +301,28 @@ export class Checker implements Witness {
     this.fail('I7', `${host.name} starts PostgreSQL after an interrupted rewind`);
   }
 
-  /** Such a directory is better than nothing only if no other member may lead, or an operator says so. */
-  startedWithoutFiles({ name, disk }: PgHost): void {
-    const { sync } = this.ledger();
-    const mayLead = (other: string): boolean =>
-      disk.lostFiles?.isOneDatabase !== true || !isNeverLeader(this.memberOf(other)?.tags);
-    const rivals = [sync.leader, ...sync.voters].filter(
-      (other) => other !== undefined && other !== name && mayLead(other),
-    );
-    if (rivals.length > 0 && !this.forcedCandidates.has(name))
-      this.fail('I7', `${name} starts PostgreSQL on a directory that has lost files`);
+  /**
+   * Only an operator may start a directory that is incomplete or holds another copy. Any other is better than nothing if the intact
+   * members of /sync cannot elect a leader, or have had their time.
+   */
+  startedWithoutFiles(host: PgHost): void {
+    const { name } = host;
+    if (this.forcedCandidates.has(name)) return;
+    const { isIncomplete = false, isReplaced = false } = reportedLoss(host) ?? {};
+    if (isIncomplete || isReplaced)
+      return this.fail('I7', `${name} starts PostgreSQL on a directory that has lost files`);
+    const { sync, terms } = this.ledger();
+    const rivals = syncSetOf({ sync: { value: sync } }).filter((other) => hasKeptFiles(this.hosts.get(other)));
+    const couldElect =
+      rivals.length > sync.quorum && rivals.some((other) => !isNeverLeader(this.memberOf(other)?.tags));
+    const vacantMs = this.agenda.nowMs - (terms.at(-1)?.endedAtMs ?? Infinity);
+    if (couldElect && vacantMs < this.lostFilesWaitMs)
+      this.fail('I7', `${name} starts PostgreSQL after losing files, although ${rivals.join(', ')} might take over`);
   }
 
-  /** A server that lost the database itself may not have published that yet. A later one has. */
-  copies({ files, hasLostDatabase }: PgServer, { name }: PgHost): void {
-    if (files.lacksDatabase === 'noticed' && !hasLostDatabase)
+  /** A server that has just lost a database may not have published that yet. */
+  copies({ host: source, hasLostDatabase }: PgServer, { name }: PgHost): void {
+    if (source.disk.lostFiles?.isOneDatabase === true && !hasLostDatabase)
       this.fail('I7', `${name} is copied from a primary that is known to lack a database`);
   }
 
@@ -407,6 +420,11 @@ function overstayed(term: Term, nowMs: number): string | undefined {
   return nowMs > term.endedAtMs + term.ttlMs
     ? `${Math.round(nowMs - term.endedAtMs)} ms after the leader key was deleted`
     : undefined;
+}
+
+/** A member whose files were lost and came back does not count, because the others may not know of their return. */
+function hasKeptFiles(host: PgHost | undefined): boolean {
+  return host !== undefined && !hasLostFiles(host) && host.disk.lostCopy === undefined;
 }
 
 function hasLostFiles({ disk, server }: PgHost): boolean {

@@ -17,7 +17,7 @@ export function isSound(cluster: Cluster, member: SimMember): boolean {
   return isPresent(cluster, member) && disk.fault === undefined && disk.defects.size === 0 && isServerSound;
 }
 
-/** PostgreSQL can start on its data. Files that come back after a replacement are no longer trusted. */
+/** PostgreSQL can start on its data. A directory that is known to hold another copy does not count. */
 export function canStart(cluster: Cluster, member: SimMember): boolean {
   const { disk } = member.host;
   const isComplete = heldBy(disk) !== undefined && disk.files?.isIncomplete !== true;
@@ -28,18 +28,18 @@ export function canStart(cluster: Cluster, member: SimMember): boolean {
 function couldLead(cluster: Cluster, member: SimMember): boolean {
   const { ledger, members, checker } = cluster;
   const { leader, voters, quorum } = ledger.sync;
-  const { files } = member.host.disk;
+  const { files, lostFiles } = member.host.disk;
   const able = members.filter((each) => [leader, ...voters].includes(each.name) && canStart(cluster, each));
   if (files === undefined || !able.includes(member) || isNeverLeader(member.tags)) return false;
-  // An absent member may be able to take over with the database that this one lacks.
-  if (files.lacksDatabase === 'noticed' && !members.every((each) => isPresent(cluster, each))) return false;
+  // An absent member may be able to take over with the files that this one has lost.
+  if (lostFiles !== undefined && !members.every((each) => isPresent(cluster, each))) return false;
   return checker.hasAllCommits(files.log) && (member.name === leader || able.length > quorum);
 }
 
 /** A standby that must be cloned counts, unless its clone is slow or the primary is no source. */
 export function couldConfirm(cluster: Cluster, primary: SimMember, member: SimMember): boolean {
   if (member === primary || !isSound(cluster, member) || isNeverSync(member.tags)) return false;
-  const mayClone = member.host.disk.slowCloneMs === undefined && primary.host.disk.files?.lacksDatabase !== 'noticed';
+  const mayClone = member.host.disk.slowCloneMs === undefined && primary.host.disk.lostFiles === undefined;
   return mayClone || canStart(cluster, member);
 }
 

@@ -3,42 +3,41 @@ import type { LostFiles } from '../../src/core/model/local-postgres.ts';
 import { isStalled } from './disk-fault.ts';
 import type { PgHost, PgServer } from './world.ts';
 
-/** How long renamed files are awaited. */
-const RETURN_MS = 10_000;
-const DATABASE_GONE = {
+const DATABASE_GONE: LostFiles = {
   detail: 'the directory of a database is gone',
   isReplaced: false,
   isOneDatabase: true,
-} as const;
+};
+const BASE_GONE: LostFiles = { detail: 'base is gone', isReplaced: false };
+const ALL_GONE: LostFiles = { detail: 'its files are gone', isReplaced: false };
+const REPLACED: LostFiles = { detail: 'it now holds another copy of a cluster', isReplaced: true };
 
 /** `watched` is the server that ran at the last look, so a server that has just exited counts too. */
 export function noteLostFiles(host: PgHost, watched: PgServer | undefined): void {
   const { disk } = host;
   if (isStalled(disk)) return;
-  if (watched !== undefined && watched.files !== disk.files) noteOtherFiles(host, watched);
-  else if (watched?.hasLostDatabase === true && watched.files.lacksDatabase !== undefined) {
+  if (watched === undefined) noteStopped(host);
+  else if (watched.files !== disk.files) noteOtherFiles(host, watched);
+  else if (watched.hasLostDatabase && watched.files.lacksDatabase !== undefined) {
     disk.lostFiles ??= DATABASE_GONE;
     disk.lostCopy = watched.files;
-    watched.files.lacksDatabase = 'noticed';
-  } else if (areFilesBack(host)) disk.lostFiles = undefined;
+  } else if (disk.lostFiles === REPLACED) disk.lostCopy = undefined;
+  else if (host.server !== undefined) disk.lostFiles = undefined;
 }
 
-function noteOtherFiles({ disk, machine }: PgHost, watched: PgServer): void {
-  const isReplaced = disk.files?.backupLabel === true || disk.lostFiles?.isReplaced === true;
-  disk.lostFiles = { detail: 'its files are gone', isReplaced };
+function noteOtherFiles({ disk }: PgHost, watched: PgServer): void {
+  if (disk.files?.backupLabel === true || disk.lostFiles === REPLACED) disk.lostFiles = REPLACED;
+  else disk.lostFiles = disk.files === undefined ? ALL_GONE : BASE_GONE;
   disk.lostCopy = watched.files;
-  disk.filesAwaitedUntilMs = disk.files?.wasRenamed === true && !isReplaced ? machine.agenda.nowMs + RETURN_MS : 0;
 }
 
-/** Only a running server shows that a database is back. */
-function areFilesBack({ disk: { files, lostFiles, lostCopy }, server }: PgHost): boolean {
-  if (lostFiles?.isReplaced !== false || files !== lostCopy || files?.lacksDatabase !== undefined) return false;
-  return server !== undefined || lostFiles.isOneDatabase !== true;
+/** The record ends if pg_control is not the file that the server left behind. The return of `base` alone does not end it. */
+function noteStopped({ disk }: PgHost): void {
+  const hadOtherControl = disk.lostFiles === ALL_GONE || disk.lostFiles === REPLACED;
+  if (hadOtherControl && disk.files !== undefined && disk.files === disk.lostCopy) disk.lostFiles = undefined;
 }
 
-export function reportedLoss({ disk, server, machine }: PgHost): LostFiles | undefined {
-  const { lostFiles, filesAwaitedUntilMs = 0 } = disk;
-  if (lostFiles?.isOneDatabase === true) return lostFiles;
-  const mayEnd = server === undefined && machine.agenda.nowMs < filesAwaitedUntilMs;
-  return lostFiles && { ...lostFiles, ...(mayEnd && { mayEnd }) };
+export function reportedLoss({ disk: { lostFiles, files } }: PgHost): LostFiles | undefined {
+  const isIncomplete = files === undefined || (files.isIncomplete === true && !files.backupLabel);
+  return lostFiles && { ...lostFiles, ...(isIncomplete && { isIncomplete }) };
 }

@@ -150,10 +150,7 @@ const STRIKES: Readonly<Record<(typeof BAD_MACHINE_FAULTS)[number], Strike>> = {
   'shared-memory-lost': failSessions('sharedMemory'),
   'catalog-damaged': failSessions('sharedCatalog'),
   'files-deleted': (scene) =>
-    changeFiles(scene, (files) => {
-      const draw = scene.chance.next();
-      return draw < 0.25 ? undefined : { ...files, isIncomplete: true, wasRenamed: draw > 0.5 };
-    }),
+    changeFiles(scene, (files) => (scene.chance.next() < 0.25 ? undefined : { ...files, isIncomplete: true })),
   'database-deleted': deleteDatabase,
   'files-replaced': replaceFiles,
   unreadable: withDefect('unreadable'),

@@ -56,7 +56,7 @@ function withoutManualFailover(seen: Observation): Observation {
 export const INCIDENT_MUTANTS: readonly Mutant[] = [
   mutant(
     'returned-files-stay-lost',
-    'the end of a finding when the files are back',
+    'the start of a member whose files are back',
     { mishap: 'files-deleted', target: 'all', undoneAfterMs: 2_000 },
     keepingLostFiles,
   ),
@@ -69,7 +69,7 @@ export const INCIDENT_MUTANTS: readonly Mutant[] = [
   mutant(
     'manual-failover-starts-nothing',
     'the start of a member that was kept down when a manual failover names it',
-    { mishap: 'database-deleted', tags: 'all-nofailover', restart: 'reboot', losesReplicas: true },
+    { mishap: 'files-deleted', undoneAfterMs: 2_000, losesReplicas: true },
     () => withoutManualFailover,
   ),
   mutant(

@@ -195,8 +195,8 @@ export interface LostFiles {
   readonly isReplaced: boolean;
   /** Only one database's directory is gone, so the others still work. */
   readonly isOneDatabase?: true;
-  /** The server is down, and the files were renamed a moment ago, or are back and being checked. The finding may end by itself. */
-  readonly mayEnd?: true;
+  /** An essential directory is missing now, so PostgreSQL cannot start. */
+  readonly isIncomplete?: true;
 }
 
 /** Everything known about the local PostgreSQL. */
@@ -214,10 +214,7 @@ export interface LocalPostgres {
   readonly exitedAfterCrash?: boolean;
   /** This standby has replayed WAL that its primary lost on the same timeline. It lasts until the data is replaced. */
   readonly isAheadOfPrimary?: boolean;
-  /**
-   * It lasts until the same files are back unchanged, the data is replaced, or another server runs on it. The loss of one database
-   * outlasts a restart.
-   */
+  /** It lasts until the running server has its files again, the data is replaced, or another server runs on it. */
   readonly lostFiles?: LostFiles | undefined;
   /** The answer of the current postmaster. It is unknown if none runs, whatever an earlier one reported. */
   readonly sql: Seen<SqlStatus>;

@@ -1,11 +1,9 @@
 import { type FileCalls, POOLED_CALLS } from './file-calls.ts';
-import type { DirectoryFacts, EntryStatus } from './protocol.ts';
+import type { DirectoryFacts } from './protocol.ts';
 
 /** Hidden files and lost+found, which do not make a data directory non-empty. */
 const IGNORED = /^(\..*|lost\+found)$/;
 const ENTRIES_MAX = 6;
-/** PostgreSQL keeps about 60 files there. The limit keeps a reply within one line of the protocol. */
-const GLOBAL_NAMES_MAX = 200;
 /**
  * Entries that PostgreSQL never removes, and without which its data is lost. pg_wal is not among them: after its loss, the running
  * primary has the only complete copy of the latest commits.
@@ -31,16 +29,13 @@ export async function look(
   const log = await ifPresent(() => calls.lstat(`${stateDir}/postgres.log`)).catch(() => undefined);
   // The first listing may predate the end of the unfinished work. A second one costs less than a call for each name.
   const names = (await ifPresent(() => calls.readdir(dataDir))) ?? [];
-  const essentials = ESSENTIAL_ENTRIES.filter((name) => names.includes(name));
   return {
     entries: entries.slice(0, ENTRIES_MAX),
     hasSignal: names.includes('standby.signal') || names.includes('recovery.signal'),
     hasBackupLabel: names.includes('backup_label'),
     hasLogList: names.includes('current_logfiles'),
     ...(unfinished === undefined ? {} : { unfinished }),
-    essentials,
-    directories: await statusOf(dataDir, ['.', ...essentials], calls),
-    ...(control === undefined && (await listGlobal(dataDir, calls))),
+    essentials: ESSENTIAL_ENTRIES.filter((name) => names.includes(name)),
     ...(control && {
       controlMs: control.mtimeMs,
       controlFile: { inode: control.ino, bornMs: control.birthtimeMs, changedMs: control.ctimeMs },
@@ -48,26 +43,6 @@ export async function look(
     ...(log?.isFile() === true && { logBytes: log.size }),
     ...(pidFile === undefined ? {} : { pidFile }),
   };
-}
-
-async function listGlobal(dataDir: string, calls: FileCalls): Promise<Pick<DirectoryFacts, 'globalNames'>> {
-  const globalNames = await unlessFailing(() => calls.readdir(`${dataDir}/global`));
-  return globalNames === undefined || globalNames.length > GLOBAL_NAMES_MAX ? {} : { globalNames };
-}
-
-async function statusOf(dir: string, names: readonly string[], calls: FileCalls): Promise<Record<string, EntryStatus>> {
-  const all: Record<string, EntryStatus> = {};
-  for (const name of names) {
-    const found = await unlessFailing(() => calls.stat(`${dir}/${name}`));
-    if (found !== undefined)
-      all[name] = { inode: found.ino, bornMs: found.birthtimeMs, changedMs: found.ctimeMs, modifiedMs: found.mtimeMs };
-  }
-  return all;
-}
-
-/** For facts whose absence proves nothing. An error must not hide the other facts. */
-function unlessFailing<T>(read: () => T | Promise<T>): Promise<T | undefined> {
-  return ifPresent(read).catch(() => undefined);
 }
 
 async function ifPresent<T>(read: () => T | Promise<T>): Promise<T | undefined> {

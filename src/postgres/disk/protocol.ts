@@ -19,10 +19,6 @@ export interface FileIdentity {
   readonly changedMs: number;
 }
 
-export interface EntryStatus extends FileIdentity {
-  readonly modifiedMs: number;
-}
-
 /** A snapshot of the data directory. */
 export interface DirectoryFacts {
   /** The first few entries that are not hidden. */
@@ -34,10 +30,6 @@ export interface DirectoryFacts {
   readonly controlFile?: FileIdentity;
   /** The entries of `ESSENTIAL_ENTRIES` that exist. */
   readonly essentials?: readonly string[];
-  /** The status of those entries, and under the name "." that of the data directory. Links are followed. */
-  readonly directories?: Readonly<Record<string, EntryStatus>>;
-  /** The names in `global`. They are listed only if pg_control is not among them. */
-  readonly globalNames?: readonly string[];
   readonly hasSignal: boolean;
   /** The directory is a backup that was never started. */
   readonly hasBackupLabel: boolean;

@@ -65,7 +65,8 @@ class Trial {
     const spared = cell.hitsAllHosts === true ? [] : rig.members.filter((member) => member !== victim);
     this.#healthy = isIntact ? rig.members : spared;
     this.#copies = new Copies(spared);
-    this.#intact = new Map(isIntact ? rig.members.map((member) => [member, dataIdentity(member)]) : []);
+    const kept = isIntact && cell.mishap.mayCostClone !== true ? rig.members : spared;
+    this.#intact = new Map(isIntact ? kept.map((member) => [member, dataIdentity(member)]) : []);
     this.#clients = new Clients(rig.members, ca, (text) => this.#note(text));
   }
 

@@ -12,8 +12,10 @@ export interface Mishap {
   readonly restartsAgent?: true;
   /** On a primary, this is an exception in docs/availability/what-can-be-lost.md. The cluster must serve again after the crash. */
   readonly refusesOnlyClients?: true;
-  /** Runs a moment later. Unless `repair` is set, the data is then intact, and no member may be cloned. */
+  /** Runs a moment later. Unless `repair` is set, the data is then intact. */
   readonly undo?: string;
+  /** The agent may decide on a clone before the undo. After any other undo that leaves the data intact, no member may be cloned. */
+  readonly mayCostClone?: true;
   /** Only the data is damaged, and this is what makes the member useful again. */
   readonly repair?: 'a clone' | 'reinit' | 'none needed';
   readonly onlyOn?: 'standby';
@@ -86,11 +88,11 @@ function renamed(name: string, path: string): Mishap {
 }
 
 export const UNDONE_MISHAPS: readonly Mishap[] = [
-  renamed('data', '$DATA'),
-  renamed('base', '$DATA/base'),
+  { ...renamed('data', '$DATA'), mayCostClone: true },
+  { ...renamed('base', '$DATA/base'), mayCostClone: true },
   renamed('global', '$DATA/global'),
   renamed('control', '$DATA/global/pg_control'),
-  renamed('xact', '$DATA/pg_xact'),
+  { ...renamed('xact', '$DATA/pg_xact'), mayCostClone: true },
   renamed('certificates', '$TLS'),
   renamed('postgres-programs', '$POSTGRES'),
   { name: 'data-linked', script: 'mv "$DATA" "$DATA.old"; sleep 0.05; ln -s "$DATA.old" "$DATA"', undo: '' },

@@ -31,7 +31,7 @@ test('databases that are created and dropped all the time are no lost files, but
   const files = new DatabaseFiles();
   const deadline = { clock: { bootMs: () => (nowMs += 60_000) } };
   const sql = { query: (text: string) => primary.sql(text) };
-  const check = () => files.check(sql as never, undefined, deadline as never).then((result) => result?.lost);
+  const check = () => files.check(sql as never, deadline as never).then((result) => result?.lost);
   const findings = [await check()];
   const churn = { isDone: false };
   const createAndDrop = async (): Promise<void> => {

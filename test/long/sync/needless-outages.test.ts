@@ -1,5 +1,5 @@
 // Situations in which a protection, or the lack of one, must not leave the cluster without a usable primary.
-import { readdir, readFile, rm } from 'node:fs/promises';
+import { readdir, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runChecked } from '../../../src/local/process/run.ts';
@@ -22,6 +22,10 @@ async function stop(member: TestMember): Promise<void> {
 
 async function oldCopies({ dataDir }: TestMember): Promise<number> {
   return (await readdir(dirname(dataDir))).filter((name) => name.includes('.diverged-')).length;
+}
+
+async function renameBase(members: readonly TestMember[], from: string, to: string): Promise<void> {
+  await Promise.all(members.map(({ dataDir }) => rename(join(dataDir, from), join(dataDir, to))));
 }
 
 /** A primary that has noticed the deletion of the database `obsolete`. Its only replica may not lead. */
@@ -51,15 +55,21 @@ const TAGGED_PAIR = {
   more: (name: string) => (name === 'b' ? { tags: { nofailover: true } } : {}),
 };
 
-test('one deleted database keeps the others neither down nor, once it is dropped, from being cloned', async () => {
+test('one deleted database does not keep the others down', async () => {
   const cluster = await ownCluster(TAGGED_PAIR);
-  const { leader, replica } = await withoutDatabase(cluster);
+  const { leader } = await withoutDatabase(cluster);
   const writer = await startWriter(cluster);
   await stop(leader);
   leader.start();
   await cluster.healthy(90_000);
   await writer.acknowledges();
+  expect(await writer.lost(), LOST_COMMIT).toEqual([]);
+});
 
+test('a primary that has lost a database is cloned again once that is dropped', async () => {
+  const cluster = await ownCluster(TAGGED_PAIR);
+  const { leader, replica } = await withoutDatabase(cluster);
+  const writer = await startWriter(cluster);
   await stop(replica);
   await rm(replica.dataDir, { recursive: true });
   replica.start();
@@ -89,6 +99,40 @@ test('while the replica is absent, the command that recover --plan prints ends t
   expect(await leader.postgresPids()).toEqual([]);
   expect(await cluster.ctl(...command.split(' '))).toMatchObject({ code: 0 });
   await writer.acknowledges(60_000);
+  expect(await writer.lost(), LOST_COMMIT).toEqual([]);
+});
+
+test('a primary whose files are back waits for its absent standby, and then starts', async () => {
+  const kornak = { leader_ttl: 10, last_leader_wait: 0 };
+  const cluster = await ownCluster({ members: ['a', 'b'], dcs: { ...dcs, ttl: 20, retry_timeout: 5, kornak } });
+  const { leader, replica } = await startPair(cluster);
+  await cluster.synchronous();
+  const writer = await startWriter(cluster);
+  await replica.killNode();
+  await renameBase([leader], 'base', 'base.old');
+  await until('the server is killed', async () => (await leader.postgresPids()).length === 0);
+  await renameBase([leader], 'base.old', 'base');
+  await until('the start is held', async () => (await leader.log()).includes('rule=K40'));
+  await until('the standby is absent', async () => (await cluster.storeValue('members/b')) === undefined, 60_000);
+  expect((await cluster.primary(90_000)).name).toBe('a');
+  await writer.acknowledges(60_000);
+  expect(await writer.lost(), LOST_COMMIT).toEqual([]);
+});
+
+test('a quorum cluster serves again when renamed files are back on all hosts', async () => {
+  const cluster = await ownCluster({ dcs: { ...dcs, synchronous_mode: 'quorum' } });
+  await startMembers(cluster);
+  await until('both standbys are in /sync', async () => (await cluster.storeValue('sync'))?.includes('"quorum":1'));
+  const writer = await startWriter(cluster);
+  await renameBase(cluster.members, 'base', 'base.old');
+  for (const { name } of cluster.members)
+    await until(`${name} reports the loss`, async () =>
+      (await cluster.storeValue(`members/${name}`))?.includes('"files"'),
+    );
+  for (const { dataDir } of cluster.members) await runChecked(['chmod', '-R', 'go=', join(dataDir, 'base.old')]);
+  await renameBase(cluster.members, 'base.old', 'base');
+  await cluster.healthy(120_000);
+  await writer.acknowledges();
   expect(await writer.lost(), LOST_COMMIT).toEqual([]);
 });
 

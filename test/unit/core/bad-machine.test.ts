@@ -92,21 +92,6 @@ describe('a server that has lost files', () => {
     expect(withStandbyAt(2000)).toEqual(['fence']);
   });
 
-  test('is not cloned while its files may still come back, unless an operator asks for it', () => {
-    const following = synchronous('b', ['c']);
-    const next = (lostFiles: LocalPostgres['lostFiles'], mem: Partial<Memory>) =>
-      decide(observation({ postgres: { ...down({}, true), lostFiles }, cluster: following }), memory(mem));
-    const { reclone } = next(DELETED, {}).memory;
-    expect(reclone?.cause).toBe('broken');
-    const waiting = next({ ...DELETED, mayEnd: true }, { reclone });
-    expect([waiting.rule, steps(waiting), waiting.memory.reclone]).toEqual(['H15', [], undefined]);
-    const asked = next(
-      { ...DELETED, mayEnd: true },
-      { reclone: { cause: 'reinitialize', why: '', fromLeader: false } },
-    );
-    expect(jobOf(asked)).toBeDefined();
-  });
-
   test('is not started to vote in a manual failover to another member', () => {
     const vacant = {
       ...cluster,
@@ -131,37 +116,84 @@ describe('a server that has lost files', () => {
     expect([doomed.rule, jobOf(decide(replaced, doomed.memory))]).toMatchObject(['K30', { kind: 'recordDivergence' }]);
   });
 
-  test('starts without one database only if no other member could take over', () => {
+  describe('and is down while the cluster has no leader', () => {
     const NOFAILOVER = { tags: { nofailover: true } };
-    const starts = (others: readonly Member[], lostFiles: LocalPostgres['lostFiles'], mem: Partial<Memory> = {}) => {
-      const vacant = { ...synchronous('a', ['b'], { members: [reporting('a'), ...others] }), leader: undefined };
+    const tagged = reporting('b', {}, NOFAILOVER);
+    const WAIT_MS = 300_000;
+
+    function starts(
+      others: readonly Member[],
+      lostFiles: LocalPostgres['lostFiles'],
+      mem: Partial<Memory> = {},
+      keys: Partial<ClusterView> = {},
+    ): boolean {
+      const vacant = {
+        ...synchronous('a', ['b'], { members: [reporting('a'), ...others], ...keys }),
+        leader: undefined,
+      };
       const server = { ...down({ state: 'shut down' }, true), lostFiles };
       return jobOf(decide(observation({ postgres: server, cluster: vacant }), memory(mem)))?.kind === 'startStandby';
-    };
-    const lost = { ...DELETED, isOneDatabase: true } as const;
-    const tagged = reporting('b', {}, NOFAILOVER);
-    const walLoss = { end: { timeline: 1, lsn: at(900) }, flushed: { timeline: 1, lsn: at(1000) } };
-    expect([starts([tagged], lost), starts([tagged, reporting('c')], lost)]).toEqual([true, true]);
-    expect({
-      eligible: starts([reporting('b')], lost),
-      absent: starts([], lost),
-      everything: starts([tagged], DELETED),
-      wal: starts([tagged], lost, { walLoss }),
-    }).toEqual({ eligible: false, absent: false, everything: false, wal: false });
-  });
+    }
 
-  test('is restarted under its lease if it crashes without one database, and no other member may lead', () => {
-    const members = [reporting('a', {}, { role: 'primary' }), reporting('b', {}, { tags: { nofailover: true } })];
-    const crashed = { ...down(), lostFiles: { ...DELETED, isOneDatabase: true } } as const;
-    const decision = lead(crashed, synchronous('a', ['b'], { members }), { isWalChecked: true, goneMs: LONG_AGO_MS });
-    expect(jobOf(decision)?.kind).toBe('startPrimary');
-  });
+    test.for([DELETED, { ...DELETED, isOneDatabase: true } as const])(
+      'starts at once only if no other member could take over: %o',
+      (lost) => {
+        const walLoss = { end: { timeline: 1, lsn: at(900) }, flushed: { timeline: 1, lsn: at(1000) } };
+        expect({
+          tagged: starts([tagged], lost),
+          outsideSync: starts([tagged, reporting('c')], lost),
+          alsoLost: starts([reporting('b', LOST)], lost),
+          eligible: starts([reporting('b')], lost),
+          absent: starts([], lost),
+          wal: starts([tagged], lost, { walLoss }),
+        }).toEqual({ tagged: true, outsideSync: true, alsoLost: true, eligible: false, absent: false, wal: false });
+      },
+    );
 
-  test('runs as a standby without one database only until another member leads', () => {
-    const server = { ...standby(), lostFiles: { ...DELETED, isOneDatabase: true } } as const;
-    const ruleIn = (keys: ClusterView) => decide(observation({ postgres: server, cluster: keys }), memory()).rule;
-    expect(ruleIn({ ...cluster, leader: undefined })).not.toBe('H15');
-    expect(ruleIn(synchronous('b', []))).toBe('H15');
+    test('starts if the intact members cannot form a quorum without it', () => {
+      const keys = { sync: { value: { ...syncOf('a', ['b', 'c']), quorum: 1 }, revision: 30 } };
+      const startsBeside = (...others: readonly Member[]) => starts(others, DELETED, {}, keys);
+      expect({
+        oneIntact: startsBeside(reporting('b'), reporting('c', LOST)),
+        bothIntact: startsBeside(reporting('b'), reporting('c', {}, NOFAILOVER)),
+        oneAbsent: startsBeside(reporting('b')),
+      }).toEqual({ oneIntact: true, bothIntact: false, oneAbsent: false });
+    });
+
+    test('waits for every replica that may exist in asynchronous mode', () => {
+      const startsWith = (others: readonly Member[], retainSlots: readonly string[], use_slots = true) => {
+        const { sync, status } = view();
+        const keys = { sync, status: { ...status, retainSlots }, config: configKey({ postgresql: { use_slots } }) };
+        return starts(others, DELETED, {}, keys);
+      };
+      expect({
+        alone: startsWith([], ['a']),
+        tagged: startsWith([tagged], ['a', 'b']),
+        running: startsWith([reporting('b')], []),
+        absent: startsWith([], ['a', 'b']),
+        unrecorded: startsWith([], [], false),
+      }).toEqual({ alone: true, tagged: true, running: false, absent: false, unrecorded: false });
+    });
+
+    test.for([
+      [{}, WAIT_MS],
+      [{ kornak: { last_leader_wait: 60 } }, 60_000],
+      [{ kornak: { last_leader_wait: 0 }, ttl: 30 }, 30_000],
+      [{ primary_start_timeout: 0, ttl: 40 }, 40_000],
+    ] as const)('waits as long as for the last leader, and at least ttl: %o', ([settings, waitMs]) => {
+      const keys = { config: configKey({ synchronous_mode: true, ...settings }) };
+      const startsAfter = (ms: number) => starts([], DELETED, { candidateSinceMs: NOW_MS - ms }, keys);
+      expect([startsAfter(waitMs - 1), startsAfter(waitMs)]).toEqual([false, true]);
+    });
+
+    test.for([{ ...DELETED, isIncomplete: true } as const, REPLACED])(
+      'starts on an incomplete directory or another copy only for a manual failover: %o',
+      (lost) => {
+        const failover = { value: { candidate: 'a' }, revision: 40 } as ClusterView['failover'];
+        expect(starts([tagged], lost, { candidateSinceMs: NOW_MS - WAIT_MS })).toBe(false);
+        expect(starts([tagged], lost, {}, { failover })).toBe(true);
+      },
+    );
   });
 
   test('is not cloned if its files come back after the clone was decided', () => {

@@ -20,7 +20,7 @@ test('a deletion starts a cycle, and is found', async () => {
   const { dataDir, found, changes } = await watched();
   await rm(join(dataDir, 'base'), { recursive: true });
   await vi.waitFor(() => expect(changes).not.toEqual([]));
-  expect(await found()).toEqual({ detail: 'base is gone', isReplaced: false });
+  expect(await found()).toEqual({ detail: 'base is gone', isReplaced: false, isIncomplete: true });
 });
 
 test('another copy is found, although nothing was missing at any look', async () => {
@@ -28,12 +28,6 @@ test('another copy is found, although nothing was missing at any look', async ()
   await rename(dataDir, `${dataDir}.old`);
   await rename(backup, dataDir);
   expect(await found()).toMatchObject({ isReplaced: true });
-});
-
-test('a directory that was exchanged between two looks is found', async () => {
-  const { shell, found } = await watched();
-  await shell('mv base base.old; mv ../backup/base base');
-  expect(await found()).toEqual({ detail: 'base is now another directory', isReplaced: true });
 });
 
 test('a loss that has crashed the server is found, but not a change after a planned stop', async () => {

@@ -92,7 +92,7 @@ export const RULES: readonly Rule[] = [
   rule('F40', 'discard a lost lease once nothing can write', fence.forgetLostLease),
   rule('F50', 'disarm a guard that is no longer needed', fence.disarmUnneededGuard),
   rule('H10', 'kill processes that outlived the postmaster', health.killLeftovers),
-  rule('H15', 'kill a server whose files were deleted or replaced, and wait briefly for renamed ones', lostFiles.killServer),
+  rule('H15', 'kill a server whose files were deleted or replaced', lostFiles.killServer),
 
   // The agent is shutting down or being replaced.
   rule('X10', 'shutdown: cancel the running job', shutdown.cancelJob),

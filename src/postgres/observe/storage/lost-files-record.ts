@@ -5,18 +5,14 @@ import type { LostFiles, PostmasterId } from '../../../core/model/local-postgres
 import { storedFile } from '../../../system/stored-file.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import type { FileIdentity } from '../../disk/protocol.ts';
-import type { LostDatabase } from './database-files.ts';
-import { ORIGINALS, type Originals } from './original-files.ts';
 
-/** 0.10.0 reads the same version, and drops `database` and `originals`. Without them a finding counts, but its end cannot be proven. */
+/** Release 0.11.0 wrote further fields, which are ignored, and could leave out `controlFile`. */
 const RECORD = z.object({
   detail: z.string(),
   isReplaced: z.boolean(),
   isOneDatabase: z.literal(true).exactOptional(),
   postmaster: z.object({ pid: z.number(), startTicks: z.number() }),
   controlFile: z.object({ inode: z.number(), bornMs: z.number(), changedMs: z.number() }).optional(),
-  database: z.object({ oid: z.string(), changed: z.string().optional() }).optional().catch(undefined),
-  originals: ORIGINALS.optional().catch(undefined),
 });
 const FILE = storedFile({ version: 1, schema: RECORD, ifUnreadable: 'ignore' });
 
@@ -27,8 +23,6 @@ export interface LostFilesRecord extends LostFiles {
   readonly postmaster: PostmasterId;
   /** pg_control as that server left it, if there was one. */
   readonly controlFile?: FileIdentity | undefined;
-  readonly database?: LostDatabase | undefined;
-  readonly originals?: Originals | undefined;
 }
 
 function pathOf({ stateDir }: Place): string {
@@ -40,7 +34,7 @@ export function readLostFiles(place: Place): Promise<LostFilesRecord | undefined
   return FILE.read(pathOf(place));
 }
 
-/** A directory without pg_control cannot be started, so it needs a record only if that file may come back. */
+/** A directory without pg_control cannot be started, so it needs no record. Its volume may be unmounted, too. */
 export async function saveLostFiles(place: Place, record: LostFilesRecord | undefined): Promise<void> {
-  await FILE.write(pathOf(place), (record?.controlFile ?? record?.originals) && record, place.runAs);
+  await FILE.write(pathOf(place), record?.controlFile && record, place.runAs);
 }

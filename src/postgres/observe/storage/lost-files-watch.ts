@@ -1,4 +1,6 @@
-// Notices that files are deleted or replaced under the running server, and when they are back (docs/adr/0072-lost-files.md).
+// Notices that files are deleted or replaced under the running server (docs/adr/0072-lost-files.md).
+import { type FSWatcher, watch } from 'node:fs';
+import { basename, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { ControlData, LocalPostgres, LostFiles, PostmasterId } from '../../../core/model/local-postgres.ts';
 import type { Job, JobOutcome } from '../../../core/model/job.ts';
@@ -13,22 +15,11 @@ import type { PostgresOptions } from '../../access/base/options.ts';
 import { CONTROL_FRESH_MS } from '../../access/data/data-directory.ts';
 import { isPauseNoted } from '../../access/data/pause-note.ts';
 import { pidFrom } from '../../access/processes/find-postmaster.ts';
+import { ESSENTIAL_ENTRIES } from '../../disk/look.ts';
 import type { DirectoryFacts } from '../../disk/protocol.ts';
-import { DatabaseFiles, type DatabaseLoss } from './database-files.ts';
-import { EntryWatch } from './entry-watch.ts';
-import { exchangedBetween, gravityOf, isSameFile, lostBetween, overwrittenBetween } from './lost-files.ts';
+import { DatabaseFiles } from './database-files.ts';
+import { gravityOf, isSameFile, lacksEssentials, lostBetween, overwrittenBetween } from './lost-files.ts';
 import { type LostFilesRecord, readLostFiles, saveLostFiles } from './lost-files-record.ts';
-import {
-  areInPlace,
-  hasNoOtherControl,
-  type Originals,
-  followOriginals,
-  isOtherData,
-  originalsOf,
-  standIn,
-  type TimedLook,
-} from './original-files.ts';
-import { ReturnCheck } from './return-check.ts';
 
 const ACTIONS = {
   databases: 'check the directories of the databases',
@@ -41,31 +32,19 @@ const ACTIONS = {
 interface Watched {
   readonly postmaster: PostmasterId;
   readonly facts: DirectoryFacts;
-  /** The last look that showed no loss. */
-  complete: TimedLook;
+  readonly watchers: readonly FSWatcher[];
   /** A job is stopping it, and whoever asked for that may exchange the directory as soon as it has exited. */
   isStopping: boolean;
   primarySinceMs?: number;
   control?: ControlData;
 }
 
-/** The record after pg_control has gone, returned or been exchanged while the server was down. Undefined if other data is there. */
-function afterOtherControl(record: LostFilesRecord, facts: DirectoryFacts): LostFilesRecord | undefined {
-  const { originals } = record;
-  if (originals === undefined || isOtherData(originals, facts)) return undefined;
-  // After a downgrade, the record counts only if it names the pg_control that is there.
-  return hasNoOtherControl(originals, facts) ? { ...record, controlFile: facts.controlFile } : record;
-}
-
 export class LostFilesWatch {
   readonly #options: PostgresOptions;
   readonly #onChange: (what: string) => void;
   #watched: Watched | undefined;
-  #entries: EntryWatch | undefined;
-  #look: TimedLook | undefined;
-  #running: PostmasterId | undefined;
+  #facts: DirectoryFacts | undefined;
   #record: LostFilesRecord | undefined;
-  #return: ReturnCheck | undefined;
   readonly #databases = new DatabaseFiles();
   #isLoaded = false;
   #isStopping = false;
@@ -80,10 +59,8 @@ export class LostFilesWatch {
   get found(): LostFiles | undefined {
     if (this.#record === undefined) return undefined;
     const { detail, isReplaced, isOneDatabase } = this.#record;
-    const lost = { detail, isReplaced, ...(isOneDatabase && { isOneDatabase }) };
-    if (this.#running === undefined) return this.#return?.mayEnd === true ? { ...lost, mayEnd: true } : lost;
-    // A server that has its files again is not killed while they are checked.
-    return this.#return?.isChecking === true ? undefined : lost;
+    const isIncomplete = this.#facts !== undefined && lacksEssentials(this.#facts);
+    return { detail, isReplaced, ...(isOneDatabase && { isOneDatabase }), ...(isIncomplete && { isIncomplete }) };
   }
 
   /** Reads the record of an earlier agent. Call it before the first look. */
@@ -91,31 +68,32 @@ export class LostFilesWatch {
     if (this.#isLoaded) return;
     this.#isLoaded = true;
     this.#record = await readLostFiles(this.#options).catch((error: unknown) => this.#warn('read', error));
+    if (this.#record?.isOneDatabase === true) this.#databases.resume();
   }
 
   /** Takes each look at the directory, and the postmaster that was running after it. */
   noteLook(facts: DirectoryFacts, postmaster: PostmasterId | undefined): void {
-    const look = { facts, atMs: Date.now() };
-    const isGone = this.#running !== undefined && !isSameProcess(this.#running, postmaster);
-    [this.#look, this.#running] = [look, postmaster];
+    this.#facts = facts;
     this.#review(facts, postmaster);
-    if (this.#watched !== undefined) this.#compare(this.#watched, look, postmaster);
-    this.#followReturn(look);
-    if (isGone) this.#forgetServer();
-    // A server without its files may never answer a restarted agent.
-    if (this.#record !== undefined && postmaster !== undefined) this.#watchEntries();
+    const watched = this.#watched;
+    if (watched === undefined) return;
+    if (isSameProcess(watched.postmaster, postmaster)) return this.#compareRunning(watched, facts);
+    // The loss can crash the server before the agent looks. In maintenance mode, an operator may have stopped it first.
+    const hasJustCrashed = postmaster === undefined && !watched.isStopping && !isPauseNoted(this.#options);
+    // An exit removes postmaster.pid, so its absence is then no sign of a replacement.
+    const { pidFile = '' } = watched.facts;
+    if (hasJustCrashed) this.#report(watched.postmaster, lostBetween(watched.facts, { pidFile, ...facts }));
+    this.close();
   }
 
   /** Takes each observation. A server is watched from its first answer on. */
   consider({ data, postmaster, sql }: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>): void {
-    const [status, isStopping, complete] = [known(sql), this.#isStopping, this.#look];
-    if (postmaster === undefined || status === undefined || complete?.facts.controlFile === undefined) return;
+    const [status, isStopping] = [known(sql), this.#isStopping];
+    if (postmaster === undefined || status === undefined || this.#facts?.controlFile === undefined) return;
     // A slow disk can leave the last look older than this server, and even than its data.
-    if (this.#watched === undefined && pidFrom(complete.facts.pidFile) !== postmaster.pid) return;
-    this.#running = postmaster;
-    this.#watched ??= { postmaster, facts: complete.facts, complete, isStopping };
+    if (this.#watched === undefined && pidFrom(this.#facts.pidFile) !== postmaster.pid) return;
+    this.#watched ??= { postmaster, facts: this.#facts, watchers: this.#watchEntries(), isStopping };
     this.#watched.isStopping = isStopping;
-    this.#watchEntries();
     if (status.kind === 'primary' && data.kind === 'cluster') this.#compareControl(this.#watched, data.control);
   }
 
@@ -133,100 +111,44 @@ export class LostFilesWatch {
 
   /** Takes a connection that has just answered. A lost connection or a timeout is for the health checks to report. */
   readonly checkDatabases = async (sql: Sql, postmaster: PostmasterId, deadline: Deadline): Promise<void> => {
-    const before = this.#record;
-    // Without `base`, every database is missing.
-    if (before !== undefined && before.isOneDatabase !== true) return;
     try {
-      const result = await this.#databases.check(sql, before, deadline);
-      if (result === undefined || result.lost === before || this.#record?.detail !== before?.detail) return;
-      this.#keep(undefined);
-      this.#report(postmaster, result.lost);
+      const result = await this.#databases.check(sql, deadline);
+      if (result === undefined) return;
+      if (result.lost !== undefined) this.#report(postmaster, result.lost);
+      else if (this.#record?.isOneDatabase === true) this.#keep(undefined);
     } catch (error) {
       if (isRejection(error)) this.#warn('databases', error);
     }
   };
 
   close(): void {
-    this.#forgetServer();
-    this.#return?.cancel();
-  }
-
-  #forgetServer(): void {
-    this.#entries?.close();
-    this.#entries = undefined;
+    for (const watcher of this.#watched?.watchers ?? []) watcher.close();
     this.#watched = undefined;
   }
 
-  #compare(watched: Watched, look: TimedLook, postmaster: PostmasterId | undefined): void {
-    const isRunning = isSameProcess(watched.postmaster, postmaster);
-    // The loss can crash the server before the agent looks. In maintenance mode, an operator may have stopped it first.
-    if (!isRunning && (postmaster !== undefined || watched.isStopping || isPauseNoted(this.#options))) return;
-    // An exit removes postmaster.pid, so its absence is then no sign of a replacement.
-    const { pidFile = '' } = watched.facts;
-    const facts = isRunning ? look.facts : { pidFile, ...look.facts };
-    this.#report(watched.postmaster, this.#lossAt(watched, facts), watched.complete);
-    if (this.#record === undefined || this.#record.isOneDatabase === true) this.#noteComplete(watched, look);
-  }
-
-  #lossAt(watched: Watched, facts: DirectoryFacts): LostFiles | undefined {
+  /** A restarted agent may have begun to watch after the loss, so an unchanged directory does not mean that the files are back. */
+  #compareRunning(watched: Watched, facts: DirectoryFacts): void {
     const lost = lostBetween(watched.facts, facts);
-    if (lost?.isReplaced === true || this.#entries === undefined) return lost;
-    return exchangedBetween(watched.complete.facts, facts, this.#entries.hasChanged) ?? lost;
-  }
-
-  /** An entry can vanish in the middle of a look, which then lists it without its status. */
-  #noteComplete(watched: Watched, look: TimedLook): void {
-    if (originalsOf(look) === undefined) return;
-    watched.complete = look;
-    this.#entries?.reset();
+    if (lost !== undefined) return this.#report(watched.postmaster, lost);
+    const isAboutEssentials = this.#record?.isReplaced === false && this.#record.isOneDatabase !== true;
+    if (isAboutEssentials && !lacksEssentials(facts)) this.#keep(undefined);
   }
 
   /** Takes a finding about a running server. The first one is kept, unless a later one is graver. */
-  #report(postmaster: PostmasterId, lost: DatabaseLoss | undefined, complete?: TimedLook): void {
-    const before = this.#record;
-    if (lost === undefined || (before !== undefined && gravityOf(lost) <= gravityOf(before))) return;
-    // If a database was missing before, the return of the other files proves nothing.
-    const originals = before === undefined ? complete && originalsOf(complete) : before.originals;
-    this.#keep({ ...lost, postmaster, controlFile: this.#look?.facts.controlFile, originals });
+  #report(postmaster: PostmasterId, lost: LostFiles | undefined): void {
+    if (lost === undefined || (this.#record !== undefined && gravityOf(lost) <= gravityOf(this.#record))) return;
+    this.#keep({ ...lost, postmaster, controlFile: this.#facts?.controlFile });
     this.#onChange('the running server has lost files');
   }
 
-  /** The record describes the directory that the server left. It ends if other data is put there, or someone starts a server. */
-  #review(facts: DirectoryFacts, postmaster: PostmasterId | undefined): void {
-    const [record, { controlFile }] = [this.#record, facts];
+  /** The record describes the directory that the server left. It ends if that is replaced or moved back, or someone starts it. */
+  #review({ controlFile }: DirectoryFacts, postmaster: PostmasterId | undefined): void {
+    const record = this.#record;
     if (record === undefined) return;
     const isSame = isSameFile(record.controlFile, controlFile);
     if (isSameProcess(record.postmaster, postmaster)) this.#keep(isSame ? record : { ...record, controlFile });
-    // The other databases work, and the lost one is still missing after a start.
-    else if (postmaster !== undefined)
-      this.#keep(record.isOneDatabase && isSame ? { ...record, postmaster } : undefined);
-    else if (!isSame)
-      this.#keep(this.#watched === undefined ? afterOtherControl(record, facts) : { ...record, controlFile });
-  }
-
-  /** Ends the finding when the same files are back, nothing has stood in their place, and only the server has changed them. */
-  #followReturn(look: TimedLook): void {
-    const [record, entries] = [this.#record, this.#entries];
-    if (record?.originals === undefined || record.isReplaced) return;
-    const other = standIn(record.originals, look.facts);
-    if (other !== undefined) return this.#keep({ ...record, detail: `${other} was replaced`, isReplaced: true });
-    const originals = followOriginals(record.originals, look, {
-      isRunning: this.#running !== undefined,
-      wasWatching: entries?.isComplete === true,
-      mayHaveHadStandIn: entries?.mayHaveHadStandIn === true,
-    });
-    this.#keep({ ...record, originals });
-    this.#checkReturn(originals, look);
-  }
-
-  #checkReturn(originals: Originals, look: TimedLook): void {
-    if (areInPlace(originals, look.facts)) this.#entries?.reset();
-    this.#return ??= new ReturnCheck(this.#options, this.#onChange);
-    this.#return.consider(originals, look.facts);
-    if (!this.#return.hasPassed) return;
-    this.#options.note?.('the lost files are back and unchanged, so the data directory is used again', 'INFO');
-    if (this.#watched !== undefined) this.#noteComplete(this.#watched, look);
-    this.#keep(undefined);
+    else if (postmaster !== undefined) this.#keep(undefined);
+    else if (!isSame) this.#keep(this.#watched === undefined ? undefined : { ...record, controlFile });
   }
 
   /** A cached pg_control can be from before the server's start, when a backup's checkpoint may still go back. */
@@ -239,22 +161,25 @@ export class LostFilesWatch {
   }
 
   /** Every commit between a replacement and the kill can be lost, so a deletion starts the next cycle at once. */
-  #watchEntries(): void {
-    this.#entries ??= new EntryWatch(
-      this.#options.dataDir,
-      () => this.#onChange('an entry of the data directory changed'),
-      (error) => this.#warn('watch', error),
-    );
+  #watchEntries(): readonly FSWatcher[] {
+    const { dataDir } = this.#options;
+    const names = new Set([...ESSENTIAL_ENTRIES, 'pg_control', basename(dataDir)]);
+    const onEvent = (kind: string, name: string | null): void => {
+      if (kind === 'rename' && names.has(name ?? '')) this.#onChange('an entry of the data directory changed');
+    };
+    return [dataDir, join(dataDir, 'global')].flatMap((path) => {
+      try {
+        return watch(path, { persistent: false }, onEvent).on('error', (error) => this.#warn('watch', error));
+      } catch (error) {
+        return this.#warn('watch', error) ?? [];
+      }
+    });
   }
 
   /** The write runs in the background, because a hung disk must not delay the kill. */
   #keep(record: LostFilesRecord | undefined): void {
     if (isDeepStrictEqual(record, this.#record)) return;
     this.#record = record;
-    if (record === undefined || record.isReplaced) {
-      this.#return?.cancel();
-      this.#return = undefined;
-    }
     const save = (): Promise<void> => saveLostFiles(this.#options, this.#record);
     this.#saved = this.#saved.then(save).catch((error: unknown) => this.#warn('write', error));
   }

@@ -2,9 +2,10 @@
 // was read without an error counts.
 import type { ControlData, LostFiles } from '../../../core/model/local-postgres.ts';
 import { lsnToText } from '../../../core/model/lsn.ts';
+import { ESSENTIAL_ENTRIES } from '../../disk/look.ts';
 import type { DirectoryFacts, FileIdentity } from '../../disk/protocol.ts';
 
-type Look = Pick<DirectoryFacts, 'essentials' | 'controlFile' | 'hasBackupLabel' | 'pidFile' | 'directories'>;
+type Look = Pick<DirectoryFacts, 'essentials' | 'controlFile' | 'hasBackupLabel' | 'pidFile'>;
 
 /** Without a birth time, the file system reports the time of the last change in its place. */
 export function isSameFile(before: FileIdentity | undefined, now: FileIdentity | undefined): boolean {
@@ -25,6 +26,10 @@ function isReplaced(before: Look, now: Look): boolean {
   return pidOf(now) !== pidOf(before) || (now.hasBackupLabel && !before.hasBackupLabel);
 }
 
+export function lacksEssentials({ essentials }: Look): boolean {
+  return ESSENTIAL_ENTRIES.some((name) => essentials?.includes(name) === false);
+}
+
 export function gravityOf({ isReplaced: isOtherCopy, isOneDatabase }: LostFiles): number {
   return Number(isOtherCopy) - Number(isOneDatabase === true);
 }
@@ -40,19 +45,6 @@ export function lostBetween(before: Look, now: Look): LostFiles | undefined {
   ];
   if (gone.length === 0) return undefined;
   return { detail: `${gone.join(', ')} ${gone.length === 1 ? 'is' : 'are'} gone`, isReplaced: false };
-}
-
-/** Finds a directory that was exchanged between two looks. The second sign is that the kernel reported a change of that name. */
-export function exchangedBetween(
-  before: Look,
-  now: Look,
-  hasChanged: (name: string) => boolean,
-): LostFiles | undefined {
-  const name = now.essentials?.find((each) => {
-    const [old, found] = [before.directories?.[each], now.directories?.[each]];
-    return old !== undefined && found !== undefined && !isSameFile(old, found) && hasChanged(each);
-  });
-  return name === undefined ? undefined : { detail: `${name} is now another directory`, isReplaced: true };
 }
 
 /** Finds files that were overwritten in place: the checkpoint of a running primary only moves forward. */

@@ -41,17 +41,31 @@ export function lossWaitMs(ctx: Context): number {
 }
 
 /**
- * Only one database is missing, and no other member could take over with it. Waiting would only keep the other databases down. An
- * absent member is awaited, because its tags are not known.
+ * Whether the members that have not lost files could elect one of themselves. An absent member counts, because neither its files nor
+ * its tags are known.
  */
-export function leadsWithoutDatabase(ctx: Context): boolean {
-  const { view, obs, mem, me } = ctx;
-  if (obs.postgres.lostFiles?.isOneDatabase !== true || mem.walLoss !== undefined || view === undefined) return false;
-  if ((ctx.leader?.name ?? me) !== me || absentMembers(ctx, view).length > 0) return false;
+function mightOthersTakeOver(ctx: Context, view: ClusterView): boolean {
   const syncSet = syncSetOf(view);
-  return view.members.every(
-    ({ name, data }) => name === me || isNeverLeader(data.tags) || (syncSet.length > 0 && !containsName(syncSet, name)),
-  );
+  const names = syncSet.length > 0 ? syncSet : [...view.members.map(({ name }) => name), ...absentMembers(ctx, view)];
+  const others = names.filter((name) => !containsName([ctx.me], name));
+  // Without slots, an asynchronous cluster may have no record of an absent member.
+  if (others.length === 0) return syncSet.length === 0 && !ctx.config.useSlots;
+  const intact = others
+    .map((name) => view.members.find((member) => containsName([name], member.name))?.data)
+    .filter((data) => !hasLostFiles(data));
+  return intact.length > view.sync.value.quorum && intact.some((data) => !isNeverLeader(data?.tags));
+}
+
+/**
+ * Whether a member that has lost files may start on what is there now. Nothing proves that those are the right files, so other
+ * members go first. They get at least `ttl`, because both other settings may be 0.
+ */
+export function mayStartAfterLostFiles(ctx: Context): boolean {
+  const { obs, view, config, mem, nowMs } = ctx;
+  const { isIncomplete, isReplaced } = obs.postgres.lostFiles ?? {};
+  if (isIncomplete === true || isReplaced === true || view === undefined || ctx.leader !== undefined) return false;
+  const waitMs = Math.max(config.lastLeaderWaitMs ?? config.primaryStartTimeoutMs, config.ttlMs);
+  return !mightOthersTakeOver(ctx, view) || nowMs - (mem.candidateSinceMs ?? nowMs) >= waitMs;
 }
 
 /** This member lost WAL as the primary, and no other member has taken over in time. */

@@ -21,9 +21,9 @@ import { lostFilesProblem } from '../../questions/server/own-fitness.ts';
 import {
   forcedCandidate,
   isKeptAhead,
-  leadsWithoutDatabase,
   lossProblem,
   lossWaitMs,
+  mayStartAfterLostFiles,
 } from '../../questions/wal/wal-state.ts';
 
 function keptAhead(ctx: Context): Ruling {
@@ -92,18 +92,24 @@ function recovers(job: Job | undefined): boolean {
   return job?.kind === 'recoverCrash' || jobHas(job, 'startsServer');
 }
 
-/** Rule K40. While the server stays down, pg_control lets a restarted agent find the same proof. A manual failover may need its vote. */
+/**
+ * A manual failover may need the vote of a member that lost WAL. A member that lost files starts only for a failover to itself, because
+ * a start ends the record of the loss, and its vote says nothing.
+ */
+function isWaitOver(ctx: Context): boolean {
+  if (ctx.held !== undefined) return true;
+  const candidate = forcedCandidate(ctx.view);
+  if (ctx.mem.walLoss === undefined) return candidate === ctx.me || mayStartAfterLostFiles(ctx);
+  return candidate !== undefined || lossWaitMs(ctx) === 0;
+}
+
+/** Rule K40. While the server stays down, pg_control lets a restarted agent find the same proof. */
 export function stayDown(ctx: Context, laterRules: LaterRules): Ruling | undefined {
-  const { held, view } = ctx;
   const problem = dataLoss(ctx);
-  if (problem === undefined || controlOf(ctx) === undefined || leadsWithoutDatabase(ctx)) return undefined;
+  if (problem === undefined || controlOf(ctx) === undefined) return undefined;
   const job = nextJob(ctx, laterRules);
   if (!recovers(job)) return undefined;
-  // A start would end the record of lost files, and that member's vote says nothing.
-  const isForced =
-    ctx.mem.walLoss === undefined ? forcedCandidate(view) === ctx.me : forcedCandidate(view) !== undefined;
-  const isWaitOver = held !== undefined || isForced || lossWaitMs(ctx) === 0;
-  if (isWaitOver && job?.kind === 'startStandby' && job.follow === undefined) return undefined;
+  if (isWaitOver(ctx) && job?.kind === 'startStandby' && job.follow === undefined) return undefined;
   return { ...asError(problem), wakeInMs: LIMITS.primaryQuietMs };
 }
 
