@@ -8,12 +8,34 @@ const SECRET_KEY =
   /(^|[_.-])((ssl)?pass(word|wd|phrase)?|secret|token|(api|access|secret|license)[-_]?key)$|^auth(orization)?$|passphrase_command$/i;
 /** They have no effect in /config, but may have been put there. This layer cannot read their declarations. */
 const ALERT_SECRET = /\balerts\.(heartbeat_url|channels\..*(url|headers\..*))$/;
+/** These often hold a secret, but not always, so they are hidden only in a copy that nobody compares or writes back. */
+const LIKELY_SECRET_KEY = /(secret|token|_key)$/i;
+/** Matches `ENCRYPTION_KEY=x` and `--encryption-key x` in a command. */
+const AFTER_KEY = /((?:[_-]key=|--[\w-]{1,64}[_-]key\s{1,8}))(?:'[^']*'|"[^"]*"|[^\s'"])+/gi;
+/** Matches `-u name:x`, `-sSu 'name:x y'` and `--user=name:x`. */
+const CURL_LOGIN =
+  /(\s(?:-[a-z]{0,8}u|--(?:proxy-)?user)[\s=]{0,8}(['"]{0,2})[^\s:'"]{0,256}:)(?:(?<=['"][^\s:'"]{0,256}:)[^]*?(?=\2|$)|(?:'[^']*'|"[^"]*"|[^\s'"])+)/gi;
 const DEPTH_MAX = 32;
 
 type Change = (value: string | number, path: readonly string[]) => unknown;
 
 export function withoutSecrets(document: SettingMap): SettingMap {
   return changedMap(document, [], shown);
+}
+
+/** Like `withoutSecrets`, but it masks more. `withSecretsOf` cannot restore the result. */
+export function withoutLikelySecrets(document: SettingMap): SettingMap {
+  return changedMap(document, [], (value, path) => shownToViewers(shown(value, path), path));
+}
+
+export function shownToViewers(value: string | number, path: readonly string[]): string | number {
+  if (LIKELY_SECRET_KEY.test(path.at(-1) ?? '')) return HIDDEN;
+  return typeof value === 'string' ? withoutCurlPasswords(value).replaceAll(AFTER_KEY, `$1${HIDDEN}`) : value;
+}
+
+/** Other programs take a user and a group after `-u`. */
+export function withoutCurlPasswords(text: string): string {
+  return text.includes('curl') ? text.replaceAll(CURL_LOGIN, `$1${HIDDEN}`) : text;
 }
 
 /** Replaces masks in `given` with the secrets in `stored`. `unknown` lists the masks that match no secret, or more than one. */

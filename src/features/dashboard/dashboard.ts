@@ -5,7 +5,7 @@ import { callFeature, type FeatureCall } from '../../client/feature-client.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
 import type { Member } from '../../core/model/cluster.ts';
 import { isRecord } from '../../core/basics/json-record.ts';
-import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
+import { withoutLikelySecrets, withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
@@ -106,10 +106,11 @@ export class Dashboard {
     this.#pageTimers.forEach(clearInterval);
   }
 
-  configDocument(): ConfigDocument {
+  /** An operator's copy may be edited and written back. */
+  configDocument(role: Role): ConfigDocument {
     const { raw, revision = 0 } = this.#monitor.lastView?.config ?? {};
     if (raw === undefined) throw new Refusal(CTL_ERRORS.noConfigKey({ cluster: this.source.cluster }));
-    return { yaml: yamlBlock(withoutSecrets(raw)), revision };
+    return { yaml: yamlBlock(role === 'operator' ? withoutSecrets(raw) : withoutLikelySecrets(raw)), revision };
   }
 
   settings(name: string): Promise<readonly EffectiveSetting[]> {

@@ -1,7 +1,13 @@
 // Removes secrets from query text, log lines and settings before they leave a member or enter a bundle.
 import { Redacted } from '../../core/model/redacted.ts';
+import { shownToViewers, withoutCurlPasswords } from '../../core/settings/hidden-secrets.ts';
 import { HIDDEN, isSecretPath, masked } from '../../core/settings/mask.ts';
-import { mentionsPassword, quotesStatement, untilFirstValue, withoutStrings } from './statement-strings.ts';
+import {
+  mentionsSecret,
+  quotesStatement,
+  untilFirstValue,
+  withoutStrings,
+} from '../../postgres/access/sql/statement-strings.ts';
 
 /** `PASSWORD 'x'` in SQL, in any kind of quotes. The closing quote is missing if PostgreSQL has truncated the statement. */
 const SQL_PASSWORD =
@@ -22,16 +28,16 @@ const VALUE_START = /'|\$(?:[^\s\d$][^\s$]{0,62})?\$|(?<=\bpassword\b)|(?<=\bat 
 const KNOWN_LENGTH_MIN = 4;
 const DEPTH_MAX = 16;
 
-/** For any view of statements. One that mentions a password shows none of its strings. */
+/** For any view of statements. One that mentions a password or another secret shows none of its strings. */
 export function withoutStatementSecrets(statement: string, known: readonly string[]): string {
-  return mentionsPassword(statement)
+  return mentionsSecret(statement)
     ? hiddenByBoth(statement, known, withoutStrings)
     : withoutSecretText(statement, known);
 }
 
 /** The same for the statements in a log entry. */
 export function withoutLoggedSecrets(entry: string, known: readonly string[]): string {
-  return mentionsPassword(entry) && quotesStatement(entry)
+  return mentionsSecret(entry) && quotesStatement(entry)
     ? hiddenByBoth(entry, known, untilFirstValue)
     : withoutSecretText(entry, known);
 }
@@ -81,7 +87,7 @@ function withoutRecognized(text: string): string {
     .replaceAll(QUOTED_TOKEN, `$1${HIDDEN}"`)
     .replaceAll(NESTED_PASSWORD, `$1${HIDDEN}`)
     .replaceAll(SQL_PASSWORD, `$1'${HIDDEN}'`);
-  return masked(sql.replaceAll(PASSWORD_HASH, HIDDEN));
+  return withoutCurlPasswords(masked(sql.replaceAll(PASSWORD_HASH, HIDDEN)));
 }
 
 /** The text of every secret in a decoded configuration, longest first. */
@@ -106,7 +112,7 @@ const MORE_SECRET_KEYS = /(?:^|[_-])(?:key|key_id|headers|channels|heartbeat|hea
 export function withoutSecretValues(value: unknown, key = ''): unknown {
   const path = key.split('.');
   if (value !== null && (isSecretPath(path) || path.some((each) => MORE_SECRET_KEYS.test(each)))) return HIDDEN;
-  if (typeof value === 'string') return withoutSecretText(value);
+  if (typeof value === 'string') return shownToViewers(withoutSecretText(value), path);
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map((item: unknown) => withoutSecretValues(item));
   return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, withoutSecretValues(inner, name)]));

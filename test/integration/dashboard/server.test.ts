@@ -134,7 +134,9 @@ describe('with users', () => {
 
 test('the configuration is served without its secrets', async () => {
   const cluster = new MockCluster();
-  cluster.config = { postgresql: { parameters: { archive_command: 'PGPASSWORD=hunter2 push %p' } } };
+  cluster.config = {
+    postgresql: { parameters: { archive_command: 'PGPASSWORD=hunter2 push %p', 'app.signing_key': 'hunter2' } },
+  };
   const { url } = await serveMock(cluster, []);
   const text = await (await fetch(`${url}api/config`)).text();
   expect(text).toContain('archive_command');

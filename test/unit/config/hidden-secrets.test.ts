@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withoutSecrets, withSecretsOf } from '../../../src/core/settings/hidden-secrets.ts';
+import { withoutLikelySecrets, withoutSecrets, withSecretsOf } from '../../../src/core/settings/hidden-secrets.ts';
 
 const LDAP = 'host all all all ldap ldapbindpasswd=hunter2';
 const STORED = { pg_hba: ['local all all peer', LDAP], 'my.api_key': 42, command: 'PGPASSWORD=hunter2 push' };
@@ -15,6 +15,20 @@ test('secrets are hidden by their key and by their form', () => {
 test('keys that only resemble secrets are shown', () => {
   const plain = { password_encryption: 'md5', ssl_key_file: 'k', pgpass: '/p', command: 'PGPASSFILE=/p push' };
   expect(withoutSecrets(plain)).toEqual(plain);
+});
+
+test.each([
+  ['app.encryption_key', 'a', '***'],
+  ['app.jwtSecret', 7, '***'],
+  ['command', 'ENCRYPTION_KEY=a push --signing-key b %p', 'ENCRYPTION_KEY=*** push --signing-key *** %p'],
+  ['command', 'curl -u backup:a -T %p host', 'curl -u backup:*** -T %p host'],
+  ['command', `curl -sSu 'backup:a "b' --proxy-user c:'d e' host`, `curl -sSu 'backup:***' --proxy-user c:*** host`],
+  ['command', 'curl -ubackup:a --user "b:c d" host', 'curl -ubackup:*** --user "b:***" host'],
+  ['command', 'docker run -u 999:999 push', 'docker run -u 999:999 push'],
+  ['ssl_key_file', 'server.key', 'server.key'],
+])('a viewer reads %s = %s as %s, and tools get it as it is', (name, value, shown) => {
+  expect(withoutLikelySecrets({ parameters: { [name]: value } })).toEqual({ parameters: { [name]: shown } });
+  expect(withoutSecrets({ [name]: value })).toEqual({ [name]: value });
 });
 
 test('a masked configuration that is edited and written back keeps its secrets', () => {

@@ -43,7 +43,11 @@ test.each([
 test.each(['ОШИБКА:  сбой\nОПЕРАТОР:  ', 'INSTRUCTION :  ', 'LOG:  Anweisung: ', 'LOG:  Dauer: 12 ms  Anweisung: '])(
   'neither does a log in another language, after %j',
   (start) => {
-    for (const text of ["SET app.db_password TO 'hidden'", `alter server a options (set "password" 'hidden')`])
+    for (const text of [
+      "SET app.db_password TO 'hidden'",
+      'SET app.api_key TO hidden',
+      `alter server a options (set "password" 'hidden')`,
+    ])
       expect(withoutLoggedSecrets(start + text, [])).not.toContain('hidden');
   },
 );
@@ -52,6 +56,13 @@ test.each([
   'set app.db_password to hidden',
   'set app.db_password to "hidden"',
   'create role a password /* b */ "hidden"',
+  `alter database a set "app.jwt_secret" to 'hidden'`,
+  'alter role a set app.signing_key = hidden',
+  `create server a foreign data wrapper b options (api_key 'hidden')`,
+  `create user mapping for a server b options (secret 'hidden')`,
+  `insert into sessions (id, "refreshToken") values (1, 'hidden')`,
+  'update clients set api_key = "hidden"',
+  `copy a to program 'curl -T - -u backup:hidden https://example.org'`,
 ])('hides the value in %s', (text) => expect(inView(text)).not.toContain('hidden'));
 
 test.each([
@@ -64,6 +75,11 @@ test.each([
     "select id, password from users where name = '***' limit 1",
   ],
   ['select "u"."password", "u"."id" from u where id = $1 /* app:shop */', undefined],
+  [
+    'select 1 from f join d on f.date_key = d.date_key and "f"."item_key" = "d"."item_key" and a_key = b_key',
+    undefined,
+  ],
+  ["select tokens, secretary from a where b_keyword = 'c'", undefined],
   ["select * from passengers where name = 'a' and bypass", undefined],
 ])('keeps the rest of %s', (text, shown) => expect(inView(text)).toBe(shown ?? text));
 

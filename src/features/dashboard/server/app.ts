@@ -90,7 +90,7 @@ function addReadRoutes(app: Hono<Env>, dashboard: Dashboard): void {
   get('samples', (_, { req }) => dashboard.history.samples(req.query()));
   get('growth', () => dashboard.history.growth());
   get('advice', () => dashboard.advice());
-  get('config', () => dashboard.configDocument());
+  get('config', (_, { var: { visitor } }) => dashboard.configDocument(visitor.role));
   get('connect', (_, { req }) => requestedRecipe(dashboard.source, req.query()));
   get('settings', (member) => dashboard.settings(member));
   get('databases', (member) => dashboard.databases(member));

@@ -4,7 +4,7 @@ import type { MemberStatus } from '../../../client/members/status.ts';
 import type { MemberData } from '../../../core/model/cluster.ts';
 import { isRecord } from '../../../core/basics/json-record.ts';
 import { lsnToText } from '../../../core/model/lsn.ts';
-import { withoutSecrets } from '../../../core/settings/hidden-secrets.ts';
+import { withoutLikelySecrets } from '../../../core/settings/hidden-secrets.ts';
 import { masked } from '../../../core/settings/mask.ts';
 import { leaderOf, memberIn, type MemberSnapshot, type Snapshot } from '../../health/snapshot.ts';
 import { bytesBetween } from '../../health/topology.ts';
@@ -112,7 +112,7 @@ function serverFields(answer: MemberStatus | undefined): Pick<MemberRow, 'timeli
 }
 
 function tagTexts(data: MemberData | undefined): readonly string[] {
-  return Object.entries(withoutSecrets(data?.tags ?? {}))
+  return Object.entries(withoutLikelySecrets(data?.tags ?? {}))
     .filter(([, value]) => value !== false && value !== null)
     .map(([name, value]) => (value === true ? name : `${name}: ${valueText(value)}`));
 }
@@ -120,7 +120,7 @@ function tagTexts(data: MemberData | undefined): readonly string[] {
 function pendingChanges({ pendingRestartReason = {} }: MemberData): MemberRow['pendingRestart'] {
   return Object.entries(pendingRestartReason).map(([name, change]) => {
     const shown = (field: string): string =>
-      valueText(withoutSecrets({ [name]: isRecord(change) ? change[field] : '' })[name] ?? '');
+      valueText(withoutLikelySecrets({ [name]: isRecord(change) ? change[field] : '' })[name] ?? '');
     return { name, from: shown('old_value'), to: shown('new_value') };
   });
 }

@@ -7,7 +7,7 @@ import {
   type StoredEvent,
 } from '../../../core/explain/failover-chain.ts';
 import { textField } from '../../../core/layout/fields.ts';
-import { withoutSecrets } from '../../../core/settings/hidden-secrets.ts';
+import { withoutLikelySecrets } from '../../../core/settings/hidden-secrets.ts';
 import { masked } from '../../../core/settings/mask.ts';
 import { factsOf } from '../../../client/event-text.ts';
 import type { LeaderChange, Level, Timeline, TimelineEntry } from '../protocol.ts';
@@ -93,7 +93,7 @@ function entryOf(event: StoredEvent): TimelineEntry {
     text: worded ?? masked(text),
     actor: isRequest(event) ? requesterOf(event) : (textField(evidence, 'requested_by') ?? member),
     rule: rule === '?' ? undefined : rule,
-    facts: [...(worded === undefined ? [] : [masked(text)]), ...factsOf(withoutSecrets(evidence))],
+    facts: [...(worded === undefined ? [] : [masked(text)]), ...factsOf(withoutLikelySecrets(evidence))],
     code,
     hint,
   };
