@@ -1,6 +1,6 @@
 // The kinds of errors that the history counts. PostgreSQL's messages can contain values, so most are stored only as their kind.
 interface ErrorKind {
-  /** The pattern that matches PostgreSQL's message in English, after `withoutQuoted`. */
+  /** Matches PostgreSQL's message in English from its start, because any later part may be a client's value. */
   readonly pattern?: RegExp;
   /** The clause that completes "... failed because". */
   readonly reason: string;
@@ -13,8 +13,8 @@ interface ErrorKind {
 
 /** The first match applies. The names are stored. */
 const ERROR_KINDS = {
+  // Only the postmaster reports this, and not as an error.
   crash: {
-    pattern: /^[^:]+ \(PID \d+\) was terminated by signal/,
     reason: 'a PostgreSQL process crashed or was killed, which ended all sessions',
     hint: 'Signal 9 usually means that the machine ran out of memory. The log names the signal and the statement.',
   },
@@ -48,7 +48,7 @@ const ERROR_KINDS = {
     mayBeRoutine: true,
   },
   recovery: {
-    pattern: /due to conflict with recovery/,
+    pattern: /^(canceling statement|terminating connection) due to conflict with recovery/,
     reason: 'a replica canceled queries that conflicted with its recovery',
     hint: 'Check hot_standby_feedback and max_standby_streaming_delay, and look for a migration on the primary.',
   },
@@ -72,7 +72,7 @@ const ERROR_KINDS = {
     isEffect: true,
   },
   read_only: {
-    pattern: /in a read-only transaction|during recovery$/,
+    pattern: /^cannot [^"]* (in a read-only transaction|during recovery$)/,
     reason: 'a write reached a read-only server or transaction',
     hint: String.raw`Check that the application connects to the primary. If it does, default_transaction_read_only is probably on. In "kornakctl psql", \drds shows it for databases and users: remove it with ALTER DATABASE or ALTER ROLE ... RESET, and run "kornakctl pgbouncer reconnect". "kornakctl show-config" shows it for the cluster.`,
   },
@@ -82,28 +82,29 @@ const ERROR_KINDS = {
     hint: 'Change the column and its sequence to bigint. "kornakctl doctor" lists the sequences that are nearly used up.',
   },
   large_value: {
-    pattern: /out of range for type/,
+    pattern: /^(value )?".*" is out of range for type/s,
     reason: 'a value was out of range for its type',
     hint: 'Look for a client that sends wrong values. If they are right, as IDs that have outgrown an integer column are, change the column to bigint.',
     mayBeRoutine: true,
   },
   wraparound: {
-    pattern: /not accepting commands|^multixact "" limit/,
+    pattern: /^database is not accepting commands|^multixact "\w+" limit/,
     reason: 'transaction IDs or multixacts ran out',
     hint: 'End the oldest transaction, and run VACUUM. "kornakctl doctor" names what holds it back.',
   },
   space: {
-    pattern: /No space left on device|^temporary file size exceeds/,
+    pattern: /^(could not |[\w()]+ failed).*No space left on device|^temporary file size exceeds/,
     reason: 'a disk was full, or temporary files reached temp_file_limit',
     hint: 'Run "kornakctl doctor" to see what uses the space.',
   },
   file: {
-    pattern: /^invalid page in block|^could not (read|write) blocks? |Too many open files|Input\/output error/,
+    pattern:
+      /^invalid page in block|^could not (read|write) blocks? |^(could not |[\w()]+ failed).*(Too many open files|Input\/output error)/,
     reason: 'a file was damaged, or could not be read or written',
     hint: `Read the kernel's log, and run "kornakctl doctor".`,
   },
   memory: {
-    pattern: /^out of (shared )?memory|Cannot allocate memory/,
+    pattern: /^out of (shared )?memory|^(could not |[\w()]+ failed).*Cannot allocate memory/,
     reason: 'memory or the lock table ran out',
     hint: 'Look at work_mem, and for a transaction that locks thousands of tables or partitions.',
   },
@@ -119,12 +120,13 @@ const ERROR_KINDS = {
     hint: 'The driver prepares statements through PgBouncer, which needs version 1.21 and max_prepared_statements for that.',
   },
   permission: {
-    pattern: /^(permission denied|must be owner)|row-level security policy/,
+    pattern:
+      /^(permission denied|must be owner|(\w+ row violates|query would be affected by) row-level security policy)/,
     reason: 'a privilege was missing',
     hint: 'Look for a new table without its GRANT, or for a changed role.',
   },
   constraint: {
-    pattern: /violates .*constraint/,
+    pattern: /^(\w+ key value|null value|new row|\w+ or \w+ on table|value for domain) .*violates .*constraint/,
     reason: 'a constraint was violated',
     hint: 'Look for a new constraint, for deleted rows, for retries, or for a sequence that is behind its table.',
     mayBeRoutine: true,
@@ -134,14 +136,8 @@ const ERROR_KINDS = {
 
 const KINDS = Object.entries<ErrorKind>(ERROR_KINDS);
 
-/** Empties the quoted names and values, which a client chooses. A value after a colon can itself contain quotes. */
-export function withoutQuoted(message: string): string {
-  return message.replace(/(: |at or near )".*/s, '$1""').replaceAll(/"[^"]*("|$)/g, '""');
-}
-
 export function errorKindOf(message: string): string {
-  const words = withoutQuoted(message);
-  return KINDS.find(([, { pattern }]) => pattern?.test(words))?.[0] ?? 'other';
+  return KINDS.find(([, { pattern }]) => pattern?.test(message))?.[0] ?? 'other';
 }
 
 /** A later release may have stored other kinds. */

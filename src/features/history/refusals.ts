@@ -11,7 +11,7 @@ const REASONS = {
     hint: 'Run "kornakctl logs" for the reason. Check the credentials of the application, and the service that verifies them.',
   },
   password: {
-    pattern: /^[\w" ]*authentication failed/,
+    pattern: /^([\w ]*|"trust" )authentication failed/,
     text: 'authentication failed',
     hint: 'Give the application the current password of that user, or undo the deploy or the password change. "kornakctl user list" shows whether the user still exists, and whether its password has expired.',
   },
@@ -21,12 +21,12 @@ const REASONS = {
     hint: "Check that the client uses TLS. Then admit its address in pg_hba.conf, or in the cluster file's allowed_clients.",
   },
   user: {
-    pattern: /^role .* (does not exist|is not permitted to log in)|^no such user/,
+    pattern: /^role .* (does not exist|is not permitted to log in)|^no such user/s,
     text: 'the user does not exist, or may not log in',
     hint: 'Run "kornakctl user list". Restore that user or its right to log in, or give the application another user.',
   },
   database: {
-    pattern: /^database .* (does not exist|is not currently accepting connections|is disabled)|^no such database/,
+    pattern: /^database .* (does not exist|is not currently accepting connections|is disabled)|^no such database/s,
     text: 'the database does not exist, or accepts no connections',
     hint: 'Run "kornakctl database list", and find out who has renamed, dropped or closed the database.',
   },

@@ -6,6 +6,7 @@ import { catalogIn } from '../../../src/postgres/access/logs/catalogs.ts';
 
 const LANGUAGES = ['de', 'es', 'fr', 'it', 'ja', 'ka', 'ko', 'ru', 'sv', 'uk', 'zh_CN', 'zh_TW'];
 const pathOf = (language: string) => `/usr/share/locale/${language}/LC_MESSAGES/postgres-15.mo`;
+const SESSION = 'shop@shop 10.0.0.5 ';
 
 type Event = readonly [severity: string, format: string, ...values: string[]];
 
@@ -37,14 +38,15 @@ function logOf(catalog: ReadonlyMap<string, string>): string {
   };
   const lines = EVENTS.flatMap(([severity, format, ...values]) => {
     const message = `${translated(severity)}:  ${translated(format, ...values.map((value) => translated(value)))}`;
-    if (severity !== 'ERROR') return [message];
+    if (severity === 'LOG') return [message];
+    if (severity === 'FATAL') return [SESSION + message];
     return [
       message + translated(' at character %d', '8'),
       `${translated('HINT:  ')}x`,
       `${translated('STATEMENT:  ')}select total -- a\n\tfrom orders`,
-    ];
+    ].map((line) => SESSION + line);
   });
-  return lines.map((line) => `2026-05-01 03:00:00.000 UTC [7] shop@shop 10.0.0.5 ${line}\n`).join('');
+  return lines.map((line) => `2026-05-01 03:00:00.000 UTC [7] ${line}\n`).join('');
 }
 
 describe.skipIf(!LANGUAGES.every((language) => existsSync(pathOf(language))))("PostgreSQL's translations", () => {

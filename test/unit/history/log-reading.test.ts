@@ -34,12 +34,12 @@ const NAMES = [
 ];
 
 test.each(PREFIXES.flatMap((prefix) => NAMES.map((name) => [prefix, name])))(
-  'with the prefix "%s", the refused user "%s" is only a refused login',
+  'with the prefix "%s", the refused user "%s" is not counted',
   (prefix, name) => {
     const log = [`FATAL:  password authentication failed for user "${name}"`, `DETAIL:  Role "${name}" does not exist.`]
       .map((text) => `${TIME} [7] ${prefix.replace('%u', name).replace('%d', 'shop')}${text}\n`)
       .join('');
-    expect(errorsOf(log)).toEqual({ login: 1 });
+    expect(errorsOf(log)).toEqual({});
   },
 );
 
@@ -65,6 +65,19 @@ test.each([
   ['ERROR:  multixact "members" limit exceeded', { wraparound: 1 }],
 ])("a client's text in %j is not the server's", (message, errors) => {
   expect(errorsOf(`${TIME} [7] shop@shop 10.0.0.5 ${message}\n`)).toEqual(errors);
+});
+
+test('the statement of a line that is left out is not taken for that of the error before it', () => {
+  const log = ['ERROR:  deadlock detected', 'STATEMENT:  select 1', 'ERROR:  bad "LOG:  x"', 'STATEMENT:  select 2'];
+  expect(entriesIn(log.join('\n'), 'stderr')).toMatchObject([{ text: 'deadlock detected', statement: 'select 1' }]);
+});
+
+test.each([
+  ['update users set password = "some_word" where "some_word" is null', {}],
+  ['update users set "some_word" = 1, password = $1', { 'schema\tcolumn "some_word" does not exist': 1 }],
+])('a missing column is named unless it is a password in double quotes: %s', (statement, messages) => {
+  const log = `ERROR:  column "some_word" does not exist at character 9\nSTATEMENT:  ${statement}\n`;
+  expect(errorsIn(entriesIn(log, 'stderr'), []).messages).toEqual(messages);
 });
 
 test('the second line of a statement is no trouble of replication', () => {

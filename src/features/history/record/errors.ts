@@ -5,11 +5,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Catalog } from '../../../postgres/access/logs/catalogs.ts';
 import { collectorFile, LogTail } from '../../../postgres/access/logs/log-files.ts';
 import { Translator } from '../../../postgres/access/logs/translator.ts';
+import { hasQuotedSecret } from '../../../postgres/access/sql/statement-strings.ts';
 import type { LocalMember } from '../../feature.ts';
 import { catalogOf, logLanguage } from '../../health/facts/log-language.ts';
 import { safeErrorText } from '../../health/facts/safe-error-text.ts';
 import { detailKey } from '../details.ts';
-import { errorKindOf, withoutQuoted } from '../error-kinds.ts';
+import { errorKindOf } from '../error-kinds.ts';
 import type { Series } from '../model.ts';
 import { agentRolesOf, isOwnEntry } from '../own-statements.ts';
 import { refusalKey, refusalReason } from '../refusals.ts';
@@ -24,6 +25,9 @@ const IGNORED =
   /^(current transaction is aborted|canceling autovacuum task|the database system is |terminating (?!connection))|walreceiver|WAL stream|primary server|(?<!non-)replication/;
 /** Without a statement, the session was idle, as those of a pool are at a switchover. */
 const SESSION_ENDED = /^(terminating connection due to (administrator|idle-session)|connection to client lost)/;
+const CRASH = /^[^:]+ \(PID \d+\) was terminated by signal/;
+/** The context of a message that a function has put together, perhaps from a client's value. Translations keep these words. */
+const RAISED = /^[^'"\n]*PL\/pgSQL.*RAISE/;
 const MESSAGE_CHARS = 300;
 const READ_WAIT_MS = 500;
 /** The server is asked for its language at most this often, and only while its log has entries that are not understood. */
@@ -113,7 +117,7 @@ export class ErrorCounter {
 export function errorTranslator(catalog: Catalog | undefined): Translator | undefined {
   const isKnown = (message: string): boolean =>
     errorKindOf(message) !== 'other' ||
-    [IGNORED, SESSION_ENDED].some((pattern) => pattern.test(message)) ||
+    [IGNORED, SESSION_ENDED, CRASH].some((pattern) => pattern.test(message)) ||
     (refusalReason(message) ?? safeErrorText(message)) !== undefined;
   return catalog && new Translator(catalog, isKnown);
 }
@@ -131,16 +135,24 @@ function merged(all: readonly Partial<LoggedErrors>[]): LoggedErrors {
 
 function errorIn(entry: LogEntry, agentRoles: readonly string[]): Partial<LoggedErrors> {
   const message = entry.text.slice(0, MESSAGE_CHARS).replace(/ at character \d+$/, '');
-  if (!SEVERITIES.has(entry.severity))
-    return entry.severity === 'LOG' && isCrash(message) ? { errors: { crash: 1 } } : {};
+  const isRaised = RAISED.test(entry.context?.slice(0, MESSAGE_CHARS) ?? '');
+  if (!SEVERITIES.has(entry.severity)) return !isRaised && isCrash(entry, message) ? { errors: { crash: 1 } } : {};
   if (IGNORED.test(withoutQuoted(message)) || isOwnEntry(entry, agentRoles)) return {};
   const reason = entry.severity === 'FATAL' ? refusalReason(message) : undefined;
   if (reason !== undefined) return { errors: { login: 1 }, refusals: { [refusalIn(entry, reason)]: 1 } };
-  return hadNoRequest(entry, message) ? {} : failedRequest(entry, message);
+  return hadNoRequest(entry, message) ? {} : failedRequest(entry, isRaised ? '' : message);
+}
+
+/** Empties the quoted names and values, which a client chooses. A value after a colon can itself contain quotes. */
+function withoutQuoted(message: string): string {
+  return message.replace(/(: |at or near )".*/s, '$1""').replaceAll(/"[^"]*("|$)/g, '""');
 }
 
 function failedRequest({ statement, database = '' }: LogEntry, message: string): Partial<LoggedErrors> {
-  const [kind, text] = [errorKindOf(message), safeErrorText(message)];
+  // PostgreSQL takes a password in double quotes for a column.
+  const [, column] = /^column "(.*)" does not exist/.exec(message) ?? [];
+  const isSecret = column !== undefined && hasQuotedSecret(statement ?? '', column);
+  const [kind, text] = [errorKindOf(message), isSecret ? undefined : safeErrorText(message)];
   return {
     errors: { [kind]: 1 },
     messages: text === undefined ? {} : { [detailKey(kind, text)]: 1 },
@@ -165,6 +177,6 @@ function hadNoRequest({ user, statement }: LogEntry, message: string): boolean {
   return SESSION_ENDED.test(message) || (user === undefined && errorKindOf(message) === 'other');
 }
 
-function isCrash(message: string): boolean {
-  return message.includes('(PID') && errorKindOf(message) === 'crash';
+function isCrash({ severity, user }: LogEntry, message: string): boolean {
+  return severity === 'LOG' && user === undefined && message.includes('(PID') && CRASH.test(message);
 }

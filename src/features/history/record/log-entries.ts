@@ -8,9 +8,10 @@ import type { Translator } from '../../../postgres/access/logs/translator.ts';
 export interface LogEntry extends LogMessage, LoggedSession {
   readonly application?: string | undefined;
   readonly statement?: string | undefined;
+  readonly context?: string | undefined;
 }
 
-const CONTINUATIONS = new Set(['DETAIL', 'HINT', 'QUERY', 'CONTEXT', 'LOCATION', 'BACKTRACE']);
+const CONTINUATIONS = new Set(['DETAIL', 'HINT', 'QUERY', 'CONTEXT', 'STATEMENT', 'LOCATION', 'BACKTRACE']);
 
 /** With a translator, the severities are in English, and so are the known messages of errors and crashes. */
 export function entriesIn(text: string, format: LogFile['format'], translator?: Translator): readonly LogEntry[] {
@@ -37,6 +38,7 @@ function fromCsv(fields: readonly string[]): LogEntry {
     database: field('database'),
     address: field('address')?.replace(/:\d+$/, ''),
     statement: field('statement'),
+    context: field('context'),
     application: field('application'),
   };
 }
@@ -53,18 +55,23 @@ function fromJson(line: string): readonly LogEntry[] {
       database: textField(record, 'dbname'),
       address: textField(record, 'remote_host'),
       statement: textField(record, 'statement'),
+      context: textField(record, 'context'),
       application: textField(record, 'application_name'),
     },
   ];
 }
 
+/** A message that can be read in two ways is left out, with the lines that continue it. */
 function plainEntries(log: string, translator: Translator | undefined): readonly LogEntry[] {
-  const entries: LogEntry[] = [];
-  for (const { prefix, severity, text } of plainLines(log)) {
+  const entries: (LogEntry | undefined)[] = [];
+  for (const { prefix, severity, text, isAmbiguous } of plainLines(log)) {
     const label = translator?.severity(severity) ?? severity;
-    if (CONTINUATIONS.has(label)) continue;
-    const last = label === 'STATEMENT' ? entries.pop() : undefined;
-    entries.push(last === undefined ? { severity, text, ...sessionInPrefix(prefix) } : { ...last, statement: text });
+    if (!CONTINUATIONS.has(label))
+      entries.push(isAmbiguous ? undefined : { severity, text, ...sessionInPrefix(prefix) });
+    else if (!isAmbiguous && (label === 'STATEMENT' || label === 'CONTEXT')) {
+      const last = entries.pop();
+      entries.push(last && (label === 'STATEMENT' ? { ...last, statement: text } : { ...last, context: text }));
+    }
   }
-  return entries;
+  return entries.filter((entry) => entry !== undefined);
 }

@@ -1,12 +1,14 @@
 // Extracts messages from PostgreSQL's three log formats. The text may begin or end in the middle of a message.
 import { recordFromJson, textField } from '../../../core/layout/fields.ts';
 import type { LogFile } from './log-files.ts';
-import { type PlainLine, splitPlainLine } from './plain-line.ts';
+import { type PlainLine, relayedMessage, sessionInPrefix, splitPlainLine } from './plain-line.ts';
 
 export interface LogMessage {
   /** LOG, FATAL, DETAIL and so on, in the server's language. */
   readonly severity: string;
   readonly text: string;
+  /** Set if the log shows that a client's session has written it. */
+  readonly user?: string | undefined;
 }
 
 export const CSV_COLUMN = {
@@ -16,6 +18,7 @@ export const CSV_COLUMN = {
   severity: 11,
   message: 13,
   detail: 14,
+  context: 18,
   statement: 19,
   application: 22,
 };
@@ -23,10 +26,13 @@ const CSV_START = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} [^,\s]{1,16},/gm;
 const CSV_FIELD = /(?:"([^"]*(?:""[^"]*)*)"|([^,\n"]*))(,|\n|$)/y;
 const CSV_FIELDS_MAX = 40;
 
+/** A plain line that can be read in two ways is left out, unless it has the form of a relayed error. */
 export function messagesIn(text: string, format: LogFile['format']): readonly LogMessage[] {
   if (format === 'csvlog') return csvRecords(text).flatMap(fromCsv);
   if (format === 'jsonlog') return text.split('\n').flatMap(fromJson);
-  return plainLines(text).map((line) => ({ severity: line.severity, text: line.text }));
+  return plainLines(text)
+    .filter((line) => !line.isAmbiguous || relayedMessage(line.text) !== undefined)
+    .map((line) => ({ severity: line.severity, text: line.text, user: sessionInPrefix(line.prefix).user }));
 }
 
 /** A line that starts with a tab continues a message. It may be a client's text, so it never starts one. */
@@ -41,17 +47,18 @@ export function plainLines(text: string): readonly PlainLine[] {
 
 function fromJson(line: string): readonly LogMessage[] {
   const record = recordFromJson(line) ?? {};
-  return withDetail(textField(record, 'error_severity'), textField(record, 'message'), textField(record, 'detail'));
+  return withDetail(...['error_severity', 'message', 'detail', 'user'].map((name) => textField(record, name)));
 }
 
 function fromCsv(fields: readonly string[]): readonly LogMessage[] {
-  return withDetail(fields[CSV_COLUMN.severity], fields[CSV_COLUMN.message], fields[CSV_COLUMN.detail]);
+  const { severity, message, detail, user } = CSV_COLUMN;
+  return withDetail(fields[severity], fields[message], fields[detail], fields[user] || undefined);
 }
 
-function withDetail(severity = '', message = '', detail = ''): readonly LogMessage[] {
+function withDetail(severity = '', message = '', detail = '', user?: string): readonly LogMessage[] {
   const all = [
-    { severity, text: message },
-    { severity: 'DETAIL', text: detail },
+    { severity, text: message, user },
+    { severity: 'DETAIL', text: detail, user },
   ];
   return all.filter(({ text }) => text !== '');
 }

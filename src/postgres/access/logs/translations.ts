@@ -1,4 +1,4 @@
-// Recognizes server messages in any installed language, also where one quotes another.
+// Recognizes server messages in any installed language.
 import { join } from 'node:path';
 import { type Catalog, catalogFiles, catalogIn, labelIn } from './catalogs.ts';
 
@@ -22,7 +22,7 @@ export class Translations {
       const english = format.replaceAll(CONVERSION, '0');
       if (!isWanted(english)) continue;
       const parts = translated.split(CONVERSION).map((part) => part.replaceAll(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`));
-      this.#messages.push({ pattern: new RegExp(parts.filter((part) => part !== '').join('.*'), 's'), english });
+      this.#messages.push({ pattern: new RegExp(`^${parts.join('.*')}`, 's'), english });
     }
   }
 
@@ -31,7 +31,7 @@ export class Translations {
     return this.#severities.get(word.slice(word.lastIndexOf(' ') + 1)) ?? word;
   }
 
-  /** The English form of every known message in the text, with 0 for each argument. One message may quote another. */
+  /** The English form of each known message that the text begins with, with 0 for each argument. */
   english(text: string): readonly string[] {
     return this.#messages.filter(({ pattern }) => pattern.test(text)).map(({ english }) => english);
   }

@@ -17,7 +17,7 @@ const STATEMENT_LENGTH_MAX = 300;
 const FILE_CLOCK_LAG_MS = 1_000;
 const CHILD = /^([\p{L}\d '/-]{1,60}?(?: "[^"]{1,96}")?) ?\(PID:? (\d+)\)(.*)$/u;
 /** Translations keep the signal's number, and a colon before its description. */
-const SIGNAL = /^\D{1,60}(\d{1,2})[^\d:]{0,30}: \S/;
+const SIGNAL = /^\D{1,60}(\d{1,2})[^\d:]{0,30}: [^\s:][^:]*$/;
 /** The codes 0 and 1 are ordinary ends. */
 const EXIT = /^ exited with exit code ([2-9]|\d{2,3})$/;
 const DETAIL = /^(D[EÉ]TAIL|DETALLE|DETTAGLI|ПОДРОБНОСТИ)$/;
@@ -65,15 +65,18 @@ async function advance(log: LogFile & { offset: number }, mayBeRotated = true): 
     log.offset = 0;
   }
   log.offset = Math.max(log.offset, found.size - BACKLOG_BYTES_MAX);
-  const buffer = Buffer.alloc(Math.min(CHUNK_BYTES, found.size - log.offset));
+  const buffer = Buffer.alloc(Math.min(CHUNK_BYTES, found.size - log.offset + 1));
   const file = await open(log.path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     while (log.offset < found.size) {
-      const { bytesRead } = await file.read({ buffer, position: log.offset });
-      const complete = buffer.subarray(0, bytesRead).lastIndexOf('\n') + 1;
-      if (complete === 0 && bytesRead < CHUNK_BYTES) break;
-      ends = [...ends, ...endsIn(buffer.subarray(0, complete), log.format)].slice(-CRASHES_MAX);
-      log.offset += complete || bytesRead;
+      // The byte before the offset shows whether a line starts there. The rest of a long line may be a client's text.
+      const position = Math.max(0, log.offset - 1);
+      const chunk = buffer.subarray(0, (await file.read({ buffer, position })).bytesRead);
+      const [start, end] = [log.offset === 0 ? 0 : chunk.indexOf('\n') + 1, chunk.lastIndexOf('\n') + 1];
+      const hasLineEnd = position + end > log.offset;
+      if (!hasLineEnd && chunk.length < CHUNK_BYTES) break;
+      ends = [...ends, ...endsIn(chunk.subarray(start, end), log.format)].slice(-CRASHES_MAX);
+      log.offset = position + (hasLineEnd ? end : chunk.length);
     }
   } finally {
     await file.close();
@@ -115,7 +118,8 @@ function statementIn(record: string, format: LogFile['format']): string | undefi
 
 function endOf(line: string, format: LogFile['format']): ProcessEnd | undefined {
   const [message] = messagesIn(closed(line, format), format);
-  if (message === undefined || line.startsWith('\t') || NOT_THE_POSTMASTER.test(message.severity)) return undefined;
+  if (message === undefined || message.user !== undefined || NOT_THE_POSTMASTER.test(message.severity))
+    return undefined;
   return parseEnd(message.text);
 }
 

@@ -7,63 +7,82 @@ import type { DirectoryFacts } from '../../disk/protocol.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { collectorFile, LogTail } from '../../access/logs/log-files.ts';
 import { type LogMessage, messagesIn } from '../../access/logs/log-messages.ts';
+import { relayedMessage } from '../../access/logs/plain-line.ts';
 import { loadTranslations, Translations } from '../../access/logs/translations.ts';
 
 const TEXT_MAX = 300;
 /** The patterns are slow on a long text, and only a client's text is longer. */
 const SEARCHED_MAX = 1_000;
 
-/** The first match wins, so patterns that name a cause come before those that name only a symptom. */
-const PATTERNS: readonly (readonly [ServerTroubleKind, RegExp])[] = [
-  ['walRemoved', /requested WAL segment \S+ has already been removed|can no longer get changes from replication slot/],
-  ['walRemoved', /cannot read from (?:physical )?replication slot|this slot has been invalidated/],
-  ['diverged', /new timeline \d+ forked off current database system timeline \d+ before current recovery point/],
-  ['diverged', /requested timeline \d+ is not a child of this server's history/],
-  ['diverged', /highest timeline \d+ of the primary is behind recovery timeline/],
-  ['diverged', /requested starting point .* is not in this server's history/],
-  ['ahead', /is ahead of the WAL flush position of this server/],
-  ['foreign', /database system identifier differs between/],
-  // The file name is the same in every language.
-  ['receiverLibrary', /\/libpqwalreceiver\.so\b/],
-  ['credentials', /password authentication failed|no password supplied|no pg_hba\.conf entry/],
-  ['credentials', /could not connect to the primary server.*role ".*" does not exist/],
-  ['credentials', /must be superuser or replication role|permission denied to start WAL sender/],
-  ['slotMissing', /replication slot ".*" does not exist/],
-  ['slotBusy', /replication slot ".*" is active for PID/],
-  ['noSpace', /could not write to (?:log |WAL )?(?:file|segment) .*(?:No space left on device|Disk quota exceeded)/],
-  ['lockTable', /^out of shared memory$/],
-  ['unreachable', /could not connect to the primary server/],
-  ['broken', /could not locate a valid checkpoint record|invalid primary checkpoint record/],
-  ['broken', /WAL ends before (?:consistent recovery point|end of online backup)/],
-  [
-    'settings',
-    /configuration file ".*" contains errors|unrecognized configuration parameter|invalid value for parameter/,
-  ],
-  ['settings', /recovery aborted because of insufficient parameter settings|insufficient parameter settings/],
-];
+type Patterns = readonly (readonly [ServerTroubleKind, RegExp])[];
 
-const WAL_ARRIVES = /restored log file "[0-9A-F]{24}"|started streaming WAL/;
+/** The WAL receiver's messages that end with the upstream's error. */
+const RELAYS =
+  /^(?:streaming replication receiver ".*" )?could not (?:connect to the primary server|start WAL streaming|receive .*(?:WAL stream|primary server))/;
+/** The upstream's errors. Each pattern matches from the start, because a message may go on with a client's name or value. */
+const UPSTREAM_PATTERNS: Patterns = [
+  ['walRemoved', /^requested WAL segment \S+ has already been removed/],
+  ['walRemoved', /^(?:can no longer get changes from|cannot read from(?: physical)?) replication slot/],
+  ['diverged', /^requested starting point .* is not in this server's history/],
+  ['ahead', /^requested starting point .* is ahead of the WAL flush position of this server/],
+  ['credentials', /^(?:password authentication failed|no pg_hba\.conf entry|role ".*" does not exist)/],
+  ['credentials', /^(?:must be superuser or replication role|permission denied to start WAL sender)/],
+  ['slotMissing', /^replication slot ".*" does not exist/],
+  ['slotBusy', /^replication slot ".*" is active for PID/],
+];
+/** This server's own messages, likewise from the start. The first match wins. */
+const OWN_PATTERNS: Patterns = [
+  ['diverged', /^new timeline \d+ forked off current database system timeline \d+ before current recovery point/],
+  ['diverged', /^requested timeline \d+ is not a child of this server's history/],
+  ['diverged', /^highest timeline \d+ of the primary is behind recovery timeline/],
+  ['foreign', /^database system identifier differs between/],
+  ['receiverLibrary', /^(?:could not load library|incompatible library|could not find function)/],
+  ['noSpace', /^could not write to (?:log |WAL )?(?:file|segment) .*(?:No space left on device|Disk quota exceeded)/],
+  ['lockTable', /^out of shared memory$/],
+  ['unreachable', /^(?:streaming replication receiver ".*" )?could not connect to the primary server/],
+  ['broken', /^(?:could not locate a valid checkpoint record|invalid primary checkpoint record)/],
+  ['broken', /^WAL ends before (?:consistent recovery point|end of online backup)/],
+  ['settings', /^(?:configuration file ".*" contains errors|unrecognized configuration parameter)/],
+  ['settings', /^(?:invalid value for parameter|[a-z ]+ because of insufficient parameter settings)/],
+];
+/** These are the same in every language. */
+const RECEIVER_LIBRARY = '/libpqwalreceiver.so';
+const NO_PASSWORD = 'no password supplied';
+
+const WAL_ARRIVES = /^(?:restored log file "[0-9A-F]{24}"|started streaming WAL)/;
 /** ERROR is excluded: it concerns a client's statement, or a standby that streams from this server. */
-const SEVERITIES = /(?:LOG|FATAL|PANIC|WARNING|DETAIL)$/;
+const SEVERITIES = /(?:LOG|FATAL|PANIC|WARNING)$/;
 const ENGLISH_LABELS =
   /(?:LOG|FATAL|PANIC|WARNING|DETAIL|ERROR|HINT|STATEMENT|CONTEXT|LOCATION|NOTICE|INFO|DEBUG|QUERY)$/;
-/** Statement logging quotes whatever clients send. */
-const QUOTES_STATEMENT = /^(?:duration: .*?)?(?:statement|execute [^:]*): /;
 /** A message that was translated back has 0 for each argument. */
-const TRANSLATED_WAL_ARRIVES = /^restored log file "0"|started streaming WAL/;
+const TRANSLATED_WAL_ARRIVES = /^(?:restored log file "0"|started streaming WAL)/;
 
 /** Classifies a log message that explains why the server does not stream or start. Returns undefined for any other. */
 export function troubleFrom(message: LogMessage, translations = new Translations()): ServerTrouble | undefined {
+  const severity = translations.severity(message.severity);
+  if (!SEVERITIES.test(severity) || (message.user !== undefined && severity !== 'PANIC')) return undefined;
+  const searched = message.text.slice(0, SEARCHED_MAX);
+  const kind = kindOf(searched, severity, translations);
   // The number differs with each attempt, which would make the same trouble look new.
-  const text = message.text
-    .slice(0, SEARCHED_MAX)
+  const text = searched
     .replace(/xlogtemp\.\d+/, 'xlogtemp')
     .replaceAll(/\s+/g, (space) => (space.includes('\n') ? ' ' : space))
     .trim();
-  if (QUOTES_STATEMENT.test(text) || !SEVERITIES.test(translations.severity(message.severity))) return undefined;
-  const forms = [text, ...translations.english(text)];
-  const kind = PATTERNS.find(([, pattern]) => forms.some((form) => pattern.test(form)))?.[0];
   return kind === undefined ? undefined : { kind, text: text.slice(0, TEXT_MAX) };
+}
+
+function kindOf(text: string, severity: string, translations: Translations): ServerTroubleKind | undefined {
+  const matches = (part: string, pattern: RegExp): boolean =>
+    [part, ...translations.english(part)].some((form) => pattern.test(form));
+  const relayed = relayedMessage(text);
+  if (relayed !== undefined) {
+    if (severity !== 'FATAL' || !matches(text, RELAYS)) return undefined;
+    const [upstreamKind] = UPSTREAM_PATTERNS.find(([, pattern]) => matches(relayed, pattern)) ?? [];
+    if (upstreamKind !== undefined) return upstreamKind;
+  }
+  const [kind] = OWN_PATTERNS.find(([, pattern]) => matches(text, pattern)) ?? [];
+  if (kind === 'receiverLibrary' && !text.includes(RECEIVER_LIBRARY)) return undefined;
+  return kind === 'unreachable' && text.includes(NO_PASSWORD) ? 'credentials' : kind;
 }
 
 /** Follows the server's logs while something is wrong. Messages from before the first call are ignored. */
@@ -159,5 +178,6 @@ function showsWalArriving({ text }: LogMessage, translations: Translations | und
 }
 
 function isKnownMessage(english: string): boolean {
-  return TRANSLATED_WAL_ARRIVES.test(english) || PATTERNS.some(([, pattern]) => pattern.test(english));
+  const patterns = [...UPSTREAM_PATTERNS, ...OWN_PATTERNS].map(([, pattern]) => pattern);
+  return [TRANSLATED_WAL_ARRIVES, RELAYS, ...patterns].some((pattern) => pattern.test(english));
 }
