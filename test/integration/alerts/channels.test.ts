@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Readable } from 'node:stream';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type Channel, channelOf } from '../../../src/features/alerts/channels/channel.ts';
 import { notificationOf, reminderNotification } from '../../../src/features/alerts/channels/notification.ts';
@@ -110,8 +111,25 @@ describe('HTTP channels', () => {
   test('a redirect is not followed', async () => {
     const receiver = await closing(startHttpReceiver());
     receiver.respond = (response) => response.writeHead(307, { Location: '/other' }).end();
-    expect((await send({ webhook: { url: receiver.url } })).error).toBe('HTTP 307: redirects are not followed');
+    expect(await send({ webhook: { url: receiver.url } })).toMatchObject({
+      error: 'HTTP 307: redirects are not followed',
+      mayHaveArrived: true,
+    });
     expect(receiver.requests).toHaveLength(1);
+  });
+
+  test.each([
+    ['600', 600_000],
+    ['86400', 3_600_000],
+    ['Mon, 01 Jan 2001 00:02:00 GMT', 120_000],
+    ['Sun, 31 Dec 2000 00:00:00 GMT', undefined],
+    ['0', undefined],
+    ['soon', undefined],
+  ])('Retry-After: %s', async (value, retryAfterMs) => {
+    const receiver = await closing(startHttpReceiver());
+    const headers = { 'Retry-After': value, Date: 'Mon, 01 Jan 2001 00:00:00 GMT' };
+    receiver.respond = (response) => response.writeHead(429, headers).end();
+    expect(await send({ slack: { url: receiver.url } })).toMatchObject({ mayHaveArrived: false, retryAfterMs });
   });
 
   test('a receiver that is down is reported', async () => {
@@ -123,19 +141,38 @@ describe('HTTP channels', () => {
     const { url } = await closing(startHttpReceiver(keyPair));
     expect((await send({ webhook: { url } })).error).toContain('certificate');
     expect(await send({ webhook: { url, ca_file: certificates.ca } })).toEqual(DELIVERED);
+    const otherName = { url: url.replace('127.0.0.1', 'localhost'), ca_file: certificates.ca };
+    expect((await send({ webhook: otherName })).error).toContain('does not match');
   });
 });
 
-test.each(['webhook', 'smtp'])('%s: a silent receiver is disconnected at the timeout', async (type) => {
+test.each(['http', 'https', 'smtp'])('%s: a silent receiver is disconnected at the timeout', async (type) => {
   const server = createServer().listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   const closed = new Promise((resolve) => server.on('connection', (socket) => socket.resume().on('close', resolve)));
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
   const mail = { host: '127.0.0.1', port, from: 'a@example.com', to: 'b@example.com' };
-  const result = await send({ timeout: 1, [type]: type === 'smtp' ? mail : { url: `http://127.0.0.1:${port}` } });
-  expect(result).toEqual({ isDelivered: false, error: 'no answer within 1 s' });
+  const channel = type === 'smtp' ? { smtp: mail } : { webhook: { url: `${type}://127.0.0.1:${port}` } };
+  // Only plain HTTP sends the message without waiting for the receiver.
+  const expected = { isDelivered: false, error: 'no answer within 1 s', mayHaveArrived: type === 'http' };
+  expect(await send({ timeout: 1, ...channel })).toEqual(expected);
   await closed;
+});
+
+test('a timeout says whether the whole message was sent', async () => {
+  const https = await closing(startHttpReceiver(keyPair));
+  https.respond = () => undefined;
+  const beforeData = await closing(startSmtpReceiver({ onRcptTo: () => undefined }));
+  const afterData = await closing(startSmtpReceiver({ onData: (stream: Readable) => stream.resume() }));
+  const channels = [
+    { webhook: { url: https.url, ca_file: certificates.ca } },
+    { smtp: smtpSettings(beforeData) },
+    { smtp: smtpSettings(afterData) },
+    { command: 'sleep 60' },
+  ];
+  const results = await Promise.all(channels.map((channel) => send({ timeout: 3, ...channel })));
+  expect(results.map(({ mayHaveArrived }) => mayHaveArrived)).toEqual([true, false, true, true]);
 });
 
 describe('SMTP', () => {
@@ -219,7 +256,7 @@ describe('command', () => {
     ['/nonexistent/pager', 'pager could not be started'],
     ['sleep 60', 'no answer within 1 s'],
   ])('reports the failure of %s', async (command, error) => {
-    expect(await send({ command, timeout: 1 })).toEqual({
+    expect(await send({ command, timeout: 1 })).toMatchObject({
       isDelivered: false,
       error: expect.stringContaining(error) as string,
     });

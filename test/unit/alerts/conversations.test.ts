@@ -57,11 +57,12 @@ const LOST_PRIMARY: Story = [
   ['replica_lagging', 'a', 835, 860],
 ];
 
-test('a lost primary is three messages for people, and each alert for a program', async () => {
+test('a lost primary is four messages for people, and each alert for a program', async () => {
   const { subjects, texts } = await messagesOf(LOST_PRIMARY);
   expect(subjects).toEqual([
     '5 [CRITICAL] main: no primary',
-    expect.stringMatching(/^110 \[WARNING] main: member down \(a\), and 4 more; resolved: no primary$/),
+    '45 [WARNING] main: member down (a), failover happened, and 2 more; resolved: no primary',
+    expect.stringMatching(/^110 \[WARNING] main: proxy/),
     expect.stringMatching(/^895 \[RESOLVED] main: member down \(a\), and 4 more$/),
   ]);
   expect(texts[1]).toContain('Consequences:\n- WARNING etcd_member_down: x\n');
@@ -71,7 +72,7 @@ test('a lost primary is three messages for people, and each alert for a program'
 
 test('another member continues the conversation', async () => {
   const { subjects } = await messagesOf(LOST_PRIMARY, { failsFrom: 50 });
-  expect(subjects.map((subject = '') => Number.parseInt(subject, 10))).toEqual([5, 120, 905]);
+  expect(subjects.map((subject = '') => Number.parseInt(subject, 10))).toEqual([5, 45, 120, 905]);
 });
 
 test.each<[string, Story, readonly RegExp[]]>([
@@ -99,6 +100,20 @@ test.each<[string, Story, readonly RegExp[]]>([
       ['member_down', 'b', 10, 100],
     ],
     [/^30 \[WARNING]/, /^1000 \[RESOLVED] main: member down \(b\); 1 still open$/],
+  ],
+  ['a failover alone is sent after 30 s', [['failover', '', 60, 660]], [/^90 \[INFO] main: failover happened$/]],
+  [
+    'a failover within a conversation is sent as quickly, and not as "resolved"',
+    [
+      ['member_down', 'b', 0, 55],
+      ['failover', '', 60, 660],
+    ],
+    [/^30 \[WARNING]/, /^90 \[INFO] main: failover happened$/],
+  ],
+  [
+    'a failover is not "resolved" if its alert has expired before it is sent',
+    [['failover', '', 60, 70]],
+    [/^90 \[INFO] main: failover happened$/],
   ],
   [
     'new alerts cannot put off an update for ever',

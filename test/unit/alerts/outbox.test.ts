@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Attempt } from '../../../src/features/alerts/channels/attempt.ts';
 import { areAllChannelsFailing } from '../../../src/features/alerts/channels/heartbeat.ts';
-import { type Notification, textOf } from '../../../src/features/alerts/channels/notification.ts';
+import { type Notification, testNotification, textOf } from '../../../src/features/alerts/channels/notification.ts';
 import { Outbox } from '../../../src/features/alerts/channels/outbox.ts';
 import { type Incident, LEDGER, mergeLedgers, pruned, STAGE } from '../../../src/features/alerts/ledger/ledger.ts';
 import { withQueued } from '../../../src/features/alerts/ledger/queue.ts';
@@ -71,6 +71,42 @@ test('retries with backoff, logs the failure once, and sends "resolved" only aft
   expect(world.attempts.slice(7)).toEqual(['91 i1 firing', '92 i1 resolved']);
   expect(outbox.status()).toMatchObject({ state: 'ok', error: undefined, queued: 0, sent: 2, dropped: 0 });
   expect(world.logged).toEqual(['WARNING', 'INFO']);
+});
+
+test('a message that may have arrived is repeated after a minute, and then at most every ten', async () => {
+  const { world, run } = setUp([incident({ stages: QUEUED })]);
+  world.reply = () => Promise.resolve(world.nowMs < 5_000 ? FAILURE : { ...FAILURE, mayHaveArrived: true });
+  await run(2_200);
+  expect(world.attempts.map((line) => Number.parseInt(line, 10))).toEqual([0, 1, 3, 7, 67, 187, 427, 907, 1507, 2107]);
+});
+
+test.each([
+  ['does not wait for a message that may have arrived', { mayHaveArrived: true }, 5],
+  ['waits for Retry-After', { retryAfterMs: 600_000 }, 600],
+])('a new message %s', async (_, advice, second) => {
+  const { world, run } = setUp([incident({ stages: QUEUED })]);
+  world.reply = () => Promise.resolve({ ...FAILURE, ...advice });
+  await run(5);
+  const added = incident({ id: 'i2', alert: 'etcd_quota', stages: QUEUED });
+  world.ledger = ledger({ incidents: [...world.ledger.incidents, added] });
+  await run(second - 5);
+  expect(world.attempts).toEqual(['0 i1 firing']);
+  await run(1);
+  expect(world.attempts).toContain(`${second} i2 firing`);
+});
+
+test('a long Retry-After counts as a failing channel, and a successful test ends the wait', async () => {
+  const { world, outbox, run } = setUp([incident({ stages: QUEUED })]);
+  const succeed = world.reply;
+  world.reply = () => Promise.resolve({ ...FAILURE, retryAfterMs: 3_600_000 });
+  await run(10);
+  expect(outbox.failure(15_000)).toBeUndefined();
+  await run(10);
+  expect(outbox.failure(15_000)).toMatchObject({ name: 'hook' });
+  world.reply = succeed;
+  await outbox.test(testNotification('t', '', { scope: 'main', name: 'a', runbookUrl: '' }));
+  await run(1);
+  expect(world.attempts).toEqual(['0 i1 firing', '20 t test', '20 i1 firing']);
 });
 
 test('the second member waits its turn, and sends only what the first has not', async () => {

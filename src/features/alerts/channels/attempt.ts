@@ -3,11 +3,35 @@ import { oneLine } from '../../../core/basics/one-line.ts';
 import { HIDDEN, maskedForMessage } from '../../../core/settings/mask.ts';
 import type { AttemptHistory } from '../status.ts';
 
-export interface Attempt {
+/** What a failed attempt says about when to make the next one. */
+interface RetryAdvice {
+  /** The receiver may have acted on the notification, so another attempt may be a duplicate. */
+  readonly mayHaveArrived?: boolean | undefined;
+  /** The wait that the receiver has asked for. */
+  readonly retryAfterMs?: number | undefined;
+}
+
+export interface Attempt extends RetryAdvice {
   /** False also if the outcome is unknown, as after a timeout. */
   readonly isDelivered: boolean;
   /** One line without secrets. A delivered notification has one if some recipients were refused. */
   readonly error: string | undefined;
+}
+
+export interface AttemptControl {
+  /** Aborted at the timeout. */
+  readonly signal: AbortSignal;
+  /** Call it when the whole message has been sent, and only the answer is missing. */
+  readonly onSent: () => void;
+}
+
+export class DeliveryError extends Error {
+  readonly advice: RetryAdvice;
+
+  constructor(message: string, advice: RetryAdvice) {
+    super(message);
+    this.advice = advice;
+  }
 }
 
 const ERROR_LENGTH_MAX = 300;
@@ -18,29 +42,32 @@ export const NO_ATTEMPTS: AttemptHistory = { state: 'unused', sent: 0, failed: 0
 
 /** Never rejects, and returns at the timeout even if `send` ignores the signal. */
 export async function attempt(
-  send: (signal: AbortSignal) => Promise<string | void>,
+  send: (control: AttemptControl) => Promise<string | void>,
   timeoutMs: number,
   secrets: readonly string[],
 ): Promise<Attempt> {
   const controller = new AbortController();
+  let isSent = false;
+  const control = { signal: controller.signal, onSent: () => void (isSent = true) };
   let timer: NodeJS.Timeout | undefined;
   const timeout = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {
-      reject(new Error(`no answer within ${timeoutMs / 1000} s`));
+      reject(new DeliveryError(`no answer within ${timeoutMs / 1000} s`, { mayHaveArrived: isSent }));
       controller.abort();
     }, timeoutMs);
   });
   try {
-    const warning = await Promise.race([timeout, send(controller.signal)]);
+    const warning = await Promise.race([timeout, send(control)]);
     return { isDelivered: true, error: typeof warning === 'string' ? shown(warning, secrets) : undefined };
   } catch (error) {
-    return { isDelivered: false, error: shown(messageOf(error), secrets) };
+    const advice = error instanceof DeliveryError ? error.advice : {};
+    return { isDelivered: false, error: shown(messageOf(error), secrets), ...advice };
   } finally {
     clearTimeout(timer);
   }
 }
 
-/** When every address of a host refuses the connection, Node.js reports the reasons only inside an AggregateError. */
+/** When no address of a host accepts the connection, the reasons are only inside an AggregateError. */
 function messageOf(error: unknown): string {
   if (error instanceof AggregateError) return (error.errors as readonly unknown[]).map(messageOf).join('; ');
   return error instanceof Error ? error.message : String(error);

@@ -5,7 +5,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import { programFailure, runProgram } from '../../../system/run-program.ts';
 import { shortHash } from '../ledger/transitions.ts';
-import { type Attempt, attempt } from './attempt.ts';
+import { type Attempt, attempt, type AttemptControl } from './attempt.ts';
 import { type HttpRequest, secretsInUrl, sendHttp } from './http.ts';
 import { type Notification, payloadOf, subjectOf, textOf } from './notification.ts';
 import { sendMail } from './smtp.ts';
@@ -25,7 +25,7 @@ interface Transport {
   readonly target: string;
   readonly secrets: readonly string[];
   /** Rejects if the notification must be sent again. May return a warning. */
-  readonly send: (notification: Notification, signal: AbortSignal) => Promise<string | void>;
+  readonly send: (notification: Notification, control: AttemptControl) => Promise<string | void>;
 }
 
 export function channelOf(settings: ChannelSettings, clock: Clock): Channel {
@@ -37,7 +37,7 @@ export function channelOf(settings: ChannelSettings, clock: Clock): Channel {
     minSeverity,
     target,
     id: shortHash([type, ...destination]),
-    send: (notification) => attempt((signal) => send(notification, signal), timeoutMs, secrets),
+    send: (notification) => attempt((control) => send(notification, control), timeoutMs, secrets),
   };
 }
 
@@ -58,7 +58,7 @@ function http(url: string, requestOf: (notification: Notification) => Omit<HttpR
     destination: [url],
     target: new URL(url).origin,
     secrets: secretsInUrl(url),
-    send: (notification, signal) => sendHttp({ url, ...requestOf(notification) }, signal),
+    send: (notification, control) => sendHttp({ url, ...requestOf(notification) }, control),
   };
 }
 
@@ -100,7 +100,7 @@ function smtp(target: ChannelTarget<'smtp'>): Transport {
     destination: [target.host, target.port, ...target.to.toSorted()],
     target: `${target.host}:${target.port}`,
     secrets: [target.password?.reveal() ?? ''],
-    send: (notification, signal) => sendMail(target, notification, signal),
+    send: (notification, control) => sendMail(target, notification, control),
   };
 }
 
@@ -110,9 +110,11 @@ function command([program = '', ...args]: ChannelTarget<'command'>, timeoutMs: n
     destination: [program, ...args],
     target: basename(program),
     secrets: [],
-    async send(notification, signal) {
+    async send(notification, { signal, onSent }) {
       const payload = payloadOf(notification);
       const { id, status, alert, severity, cluster, member, text } = payload;
+      // The program has the whole message as soon as it runs.
+      onSent();
       const result = await runProgram({
         program,
         args,

@@ -1,7 +1,7 @@
 // The text of a message about several alerts. The most urgent one is given in full, and each other one gets a line.
 import { CONDITIONS } from '../../health/catalog.ts';
 import { byCause, type Finding, keyOf } from '../../health/verdict.ts';
-import { type Digest, isCritical, isEvent, isOpen } from '../ledger/conversations.ts';
+import { type Digest, isCritical, isEvent, isNewFailover, isOpen } from '../ledger/conversations.ts';
 import type { Incident } from '../ledger/ledger.ts';
 import { isActive, plainSummary } from '../ledger/transitions.ts';
 import { headingOf, type Notification, notificationOf, type Sender } from './notification.ts';
@@ -20,7 +20,9 @@ export function digestNotification(
   findings: readonly Finding[],
   sender: Sender,
 ): Notification {
-  const all = news.map(({ incident }) => {
+  const all = news.map((item) => {
+    // A failover is news even if its alert has expired before the channel could be reached.
+    const incident = isNewFailover(item) ? { ...item.incident, resolvedMs: undefined } : item.incident;
     const { causes, hint } = findings.find((each) => keyOf(each) === keyOf(incident)) ?? {};
     return { ...incident, causes, hint };
   });
@@ -29,9 +31,13 @@ export function digestNotification(
   const ended = all.filter((each) => !isActive(each));
   // The causes of an alert that has ended are no longer known, but a lost member is the usual one.
   const mainEnded = ended.find((each) => isCritical(each) || each.alert === 'member_down') ?? ended[0];
-  // A new problem must not be hidden below the subject "resolved".
+  // A new problem or a failover must not be hidden below the subject "resolved".
   const lead =
-    active.find(({ alert }) => CONDITIONS[alert].severity !== 'info') ?? mainEnded ?? active[0] ?? news[0].incident;
+    active.find(({ alert }) => CONDITIONS[alert].severity !== 'info') ??
+    active.find(({ alert }) => alert === 'failover') ??
+    mainEnded ??
+    active[0] ??
+    news[0].incident;
   const consequences = groups.find(({ cause }) => cause === lead)?.consequences ?? [];
   const unrelated = active.filter((each) => !consequences.includes(each));
   const linesOf = lineWriter(
@@ -84,7 +90,9 @@ function lineWriter(lead: Incident, others: readonly Incident[]): (incident: Inc
 
 /** A phone shows only the subject, so that says whether the worst is over, and whether anything is left. */
 function subjectEnd(lead: Incident, news: readonly Incident[], incidents: readonly Incident[]): string {
-  const second = news.find((each) => isOpen(each) && isCritical(each) && each.alert !== lead.alert);
+  const rest = news.filter((each) => isActive(each) && each.alert !== lead.alert);
+  const second =
+    rest.find((each) => isOpen(each) && isCritical(each)) ?? rest.find(({ alert }) => alert === 'failover');
   const others = news.filter((each) => each !== second && isActive(each) === isActive(lead)).length - 1;
   const more = `${second ? `, ${headingOf(second).title}` : ''}${others === 0 ? '' : `, and ${others} more`}`;
   const open = incidents.filter(isOpen);

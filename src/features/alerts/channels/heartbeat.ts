@@ -53,7 +53,7 @@ export class Heartbeat {
     this.#lastMs = clock.bootMs();
     this.#isSending = true;
     const url = heartbeatUrl.reveal();
-    const result = await attempt((signal) => sendHttp({ url }, signal), TIMEOUT_MS, secretsInUrl(url));
+    const result = await attempt((control) => sendHttp({ url }, control), TIMEOUT_MS, secretsInUrl(url));
     this.#isSending = false;
     this.#history = withAttempt(this.#history, result, clock.wallAt());
     if (result.error === undefined || wasFailing) return;

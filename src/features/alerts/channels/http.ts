@@ -1,9 +1,12 @@
 // Requests to webhooks, Slack, Telegram and the heartbeat URL.
 import { readFile } from 'node:fs/promises';
-import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import { Agent as HttpAgent, request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
+import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { createSecureContext, type SecureContext } from 'node:tls';
+import { urlToHttpOptions } from 'node:url';
 import { systemAuthorities } from '../../../system/trust-store.ts';
+import { type AttemptControl, DeliveryError } from './attempt.ts';
+import { connectTo } from './connect.ts';
 
 export interface HttpRequest {
   readonly url: string;
@@ -14,6 +17,7 @@ export interface HttpRequest {
 }
 
 const RESPONSE_LENGTH_MAX = 4_096;
+const RETRY_AFTER_MS_MAX = 3_600_000;
 
 /** Parsing the system's certificates takes tens of milliseconds. */
 let systemContext: SecureContext | undefined;
@@ -25,29 +29,53 @@ export async function secureContextOf(caFile: string | undefined): Promise<Secur
 }
 
 /** Rejects unless the status is 2xx. A redirect is not followed, because it would take the secrets elsewhere. */
-export async function sendHttp({ url, body, headers, caFile }: HttpRequest, signal: AbortSignal): Promise<void> {
+export async function sendHttp(
+  { url, body, headers, caFile }: HttpRequest,
+  { signal, onSent }: AttemptControl,
+): Promise<void> {
   const target = new URL(url);
   const isTls = target.protocol === 'https:';
-  const content = body === undefined ? undefined : Buffer.from(JSON.stringify(body));
-  const options = {
-    method: content === undefined ? 'GET' : 'POST',
-    agent: false,
+  const secureContext = isTls ? await secureContextOf(caFile) : undefined;
+  const socket = await connectTo(
+    urlToHttpOptions(target).hostname ?? '',
+    Number(target.port || (isTls ? 443 : 80)),
     signal,
-    headers: { 'User-Agent': 'Kornak', ...(content && { 'Content-Type': 'application/json' }), ...headers },
-    ...(isTls && { secureContext: await secureContextOf(caFile) }),
-  };
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    (isTls ? httpsRequest : httpRequest)(target, options, resolve).on('error', reject).end(content);
-  });
+  );
   try {
-    const { statusCode = 0 } = response;
-    if (statusCode >= 200 && statusCode < 300) return;
-    const isRedirect = statusCode >= 300 && statusCode < 400;
-    const detail = isRedirect ? 'redirects are not followed' : await beginningOf(response);
-    throw new Error(`HTTP ${statusCode}${detail === '' ? '' : `: ${detail}`}`);
+    const content = body === undefined ? undefined : Buffer.from(JSON.stringify(body));
+    const options = {
+      method: content === undefined ? 'GET' : 'POST',
+      agent: isTls
+        ? new HttpsAgent({ secureContext, socket })
+        : Object.assign(new HttpAgent(), { createConnection: () => socket }),
+      signal,
+      headers: { 'User-Agent': 'Kornak', ...(content && { 'Content-Type': 'application/json' }), ...headers },
+    };
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      (isTls ? httpsRequest : httpRequest)(target, options, resolve).on('error', reject).end(content, onSent);
+    });
+    await requireSuccess(response).finally(() => response.destroy());
   } finally {
-    response.destroy();
+    socket.destroy();
   }
+}
+
+async function requireSuccess(response: IncomingMessage): Promise<void> {
+  const { statusCode = 0, headers } = response;
+  if (statusCode >= 200 && statusCode < 300) return;
+  // A hosted script may answer with a redirect after it has done its work.
+  const isRedirect = statusCode >= 300 && statusCode < 400;
+  const retryAfterMs = retryAfterOf(headers);
+  const wait = retryAfterMs === undefined ? '' : ` (retry after ${Math.ceil(retryAfterMs / 1000)} s)`;
+  const detail = isRedirect ? 'redirects are not followed' : await beginningOf(response);
+  const message = `HTTP ${statusCode}${wait}${detail === '' ? '' : `: ${detail}`}`;
+  throw new DeliveryError(message, { mayHaveArrived: isRedirect, retryAfterMs });
+}
+
+/** The header has a number of seconds, or a time on the receiver's clock. */
+function retryAfterOf({ 'retry-after': value = '', date = '' }: IncomingHttpHeaders): number | undefined {
+  const ms = /^\d+(\.\d+)?$/.test(value) ? Number(value) * 1000 : Date.parse(value) - (Date.parse(date) || Date.now());
+  return ms > 0 ? Math.min(ms, RETRY_AFTER_MS_MAX) : undefined;
 }
 
 async function beginningOf(response: IncomingMessage): Promise<string> {

@@ -62,6 +62,8 @@ interface Entry {
   readonly id: string;
   readonly queuedMs: number;
   failures: number;
+  /** The failed attempts that may have arrived. `failures` counts the others. */
+  copies: number;
   retryAtMs: number;
   isSending: boolean;
   /** Since when its next attempt has waited for that of another member. */
@@ -77,6 +79,9 @@ const TURNS_MAX = 3;
 const YIELD_MS = 10_000;
 const RETRY_FIRST_MS = 1_000;
 const RETRY_MAX_MS = 30_000;
+/** The same after an attempt that may have arrived. */
+const COPY_FIRST_MS = 60_000;
+const COPY_MAX_MS = 600_000;
 const SENDING_MAX = 4;
 const FAILURES_MIN = 3;
 const REMINDER_KEY = 'reminder';
@@ -88,6 +93,8 @@ export class Outbox {
   readonly #entries = new Map<string, Entry>();
   #history = NO_ATTEMPTS;
   #failures: Failures | undefined;
+  /** The end of the wait that the receiver has asked for. It applies to every message. */
+  #pausedUntilMs = 0;
   #dropped = 0;
   #sending = 0;
 
@@ -114,8 +121,10 @@ export class Outbox {
   failure(delayMs: number): FailingChannel | null | undefined {
     if (this.#failures === undefined) return null;
     const { count, firstMs, since, error } = this.#failures;
-    if (count < FAILURES_MIN) return this.#entries.size === 0 ? null : undefined;
-    if (this.#parts.clock.bootMs() - firstMs < delayMs) return undefined;
+    const nowMs = this.#parts.clock.bootMs();
+    // During a pause, no further attempt can confirm the failure.
+    if (count < FAILURES_MIN && nowMs >= this.#pausedUntilMs) return this.#entries.size === 0 ? null : undefined;
+    if (nowMs - firstMs < delayMs) return undefined;
     return { id: this.channel.id, name: this.channel.name, since, error };
   }
 
@@ -137,6 +146,7 @@ export class Outbox {
     const { clock } = this.#parts;
     const startMs = clock.bootMs();
     const { error } = this.#record(await this.channel.send(notification));
+    if (error === undefined) this.#pausedUntilMs = 0;
     const { name, target } = this.channel;
     return { channel: name, target, duration_ms: Math.round(clock.bootMs() - startMs), error };
   }
@@ -184,7 +194,8 @@ export class Outbox {
       const entries = (message.status === 'digest' ? message.news : [message]).map((item) => this.#entryOf(item));
       const readyMs = message.status === 'digest' ? digestDueMs(message, id, delayMs(), queuedMs) : queuedMs(message);
       const turnMs = readyMs + (canWait(message) ? SLOW_TURN_MS : TURN_MS) * Math.min(position(id), TURNS_MAX);
-      return { message, entries, dueMs: Math.max(turnMs, Math.min(...entries.map(({ retryAtMs }) => retryAtMs))) };
+      const retryMs = Math.min(...entries.map(({ retryAtMs }) => retryAtMs));
+      return { message, entries, dueMs: Math.max(turnMs, retryMs, this.#pausedUntilMs) };
     });
   }
 
@@ -197,7 +208,14 @@ export class Outbox {
 
   #entryOf(item: Item): Entry {
     const [id, queuedMs] = [`${this.channel.id}/${keyOf(item)}`, this.#parts.clock.bootMs()];
-    const entry = this.#entries.get(keyOf(item)) ?? { id, queuedMs, failures: 0, retryAtMs: 0, isSending: false };
+    const entry = this.#entries.get(keyOf(item)) ?? {
+      id,
+      queuedMs,
+      failures: 0,
+      copies: 0,
+      retryAtMs: 0,
+      isSending: false,
+    };
     this.#entries.set(keyOf(item), entry);
     return entry;
   }
@@ -238,7 +256,7 @@ export class Outbox {
     const notification = this.#notificationOf(message);
     for (const entry of entries) entry.isSending = true;
     this.#sending += 1;
-    const { isDelivered, error = '' } = this.#record(await this.channel.send(notification));
+    const { isDelivered, mayHaveArrived = false, error = '' } = this.#record(await this.channel.send(notification));
     this.#sending -= 1;
     for (const entry of entries) entry.isSending = false;
     if (isDelivered) {
@@ -250,8 +268,11 @@ export class Outbox {
     const earlier = this.#failures ?? { count: 0, firstMs: clock.bootMs(), since: clock.wallAt() };
     this.#failures = { ...earlier, count: earlier.count + 1, error };
     for (const entry of entries) {
-      entry.retryAtMs = clock.bootMs() + backOffMs(entry.failures + 1, RETRY_FIRST_MS, RETRY_MAX_MS);
-      entry.failures += 1;
+      entry[mayHaveArrived ? 'copies' : 'failures'] += 1;
+      const waitMs = mayHaveArrived
+        ? backOffMs(entry.copies, COPY_FIRST_MS, COPY_MAX_MS)
+        : backOffMs(entry.failures, RETRY_FIRST_MS, RETRY_MAX_MS);
+      entry.retryAtMs = clock.bootMs() + waitMs;
       entry.yieldedMs = undefined;
     }
   }
@@ -261,6 +282,8 @@ export class Outbox {
     const wasFailing = this.#history.state === 'failing';
     this.#history = withAttempt(this.#history, result, clock.wallAt());
     if (result.isDelivered) this.#failures = undefined;
+    if (result.retryAfterMs !== undefined)
+      this.#pausedUntilMs = Math.max(this.#pausedUntilMs, clock.bootMs() + result.retryAfterMs);
     if (result.error !== undefined && !wasFailing) {
       const problem = ALERTS_ERRORS.deliveryFailed({ channel: this.channel.name, detail: result.error });
       log.log('WARNING', problem.message, problemFields(problem));

@@ -1,8 +1,8 @@
-import { once } from 'node:events';
-import { connect } from 'node:net';
 import { hostname } from 'node:os';
 import { domainToASCII } from 'node:url';
 import type { ChannelTarget } from '../../../config/features/alert-channels.ts';
+import type { AttemptControl } from './attempt.ts';
+import { connectTo } from './connect.ts';
 import { secureContextOf } from './http.ts';
 import { type Notification, subjectOf, textOf } from './notification.ts';
 
@@ -42,19 +42,23 @@ function threadOf({ id, status, conversation }: Notification) {
 export async function sendMail(
   smtp: Smtp,
   notification: Notification,
-  signal: AbortSignal,
+  { signal, onSent }: AttemptControl,
 ): Promise<string | undefined> {
   const { host, port, from, to, username: user, password, caFile } = smtp;
   const { createTransport } = await import('nodemailer');
   const security = tlsOptionsOf(smtp);
   const tls = security.ignoreTLS ? {} : { secureContext: await secureContextOf(caFile) };
   // nodemailer limits each step, but cannot be cancelled. Owning the socket limits the whole conversation.
-  const connection = connect({ host, port, signal }).on('error', () => undefined);
+  const connection = await connectTo(host, port, signal);
   try {
-    await once(connection, 'connect');
     const auth = user === undefined ? {} : { auth: { user, pass: password?.reveal() ?? '' } };
     const name = smtp.helo ?? greetingName(hostname(), from);
     const transport = createTransport({ name, host, port, connection, tls, ...security, ...auth });
+    // nodemailer reads the message only after the server has asked for it.
+    transport.use('stream', ({ message }, done) => {
+      message.processFunc((content) => content.once('end', onSent));
+      done();
+    });
     const { rejectedErrors = [] } = await transport.sendMail({
       from,
       to: [...to],

@@ -17,7 +17,7 @@ export interface Digest {
 
 /** Alerts that begin or end this close to each other belong together. */
 const RELATED_MS = 120_000;
-/** A first warning waits this long for the alerts that come with it. */
+/** A first warning, and any failover, waits this long for the alerts that come with it. */
 const FIRST_MS = 30_000;
 /** A lost machine's alerts are spread over the 30 s until its keys expire, plus their `delay`. */
 const SETTLE_MS = 45_000;
@@ -38,6 +38,10 @@ export function isOpen(incident: Incident): boolean {
 
 export function isCritical({ alert }: Subject): boolean {
   return CONDITIONS[alert].severity === 'critical';
+}
+
+export function isNewFailover({ status, incident }: QueuedNotification): boolean {
+  return status === 'firing' && incident.alert === 'failover';
 }
 
 export function isUrgent({ news }: Digest): boolean {
@@ -89,7 +93,11 @@ export function digestDueMs(
   if (incidents.every(({ stages }) => stages[channel] === STAGE.queued)) return oldestMs(news) + FIRST_MS;
   const settledMs = Math.max(...news.map(queuedMs)) + SETTLE_MS + delayMs;
   const notable = news.filter(({ status, incident }) => status === 'firing' || isCritical(incident));
-  const latestMs = Math.min(oldestMs(notable) + UPDATE_MAX_MS, oldestMs(news) + RESOLVED_MAX_MS);
+  const latestMs = Math.min(
+    oldestMs(news.filter(isNewFailover)) + FIRST_MS,
+    oldestMs(notable) + UPDATE_MAX_MS,
+    oldestMs(news) + RESOLVED_MAX_MS,
+  );
   return notable.length === 0 && incidents.some(isOpen) ? latestMs : Math.min(settledMs, latestMs);
 }
 
