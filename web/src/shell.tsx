@@ -30,7 +30,7 @@ const PAGES = [
   { hash: '#/actions', title: 'Actions', Page: ActionsPage },
 ] as const;
 
-const HEALTH = { ok: 'Healthy', warning: 'Degraded', critical: 'Critical' } as const;
+const HEALTH = { info: 'Checking', ok: 'Healthy', warning: 'Degraded', critical: 'Critical' } as const;
 const RECHECK_MS = 3_000;
 
 interface ShellProps {

@@ -81,6 +81,7 @@ export class Dashboard {
   /** Sends server-sent events to `listener` until the returned function is called. */
   watch(listener: (frame: Uint8Array) => void): () => void {
     const isFirst = !this.#hub.hasListeners;
+    if (isFirst) this.#reports.resume();
     this.#beat();
     this.operations.publish();
     const unsubscribe = this.#hub.subscribe(listener);

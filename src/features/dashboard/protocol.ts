@@ -44,7 +44,8 @@ export interface MemberRow {
 }
 
 export interface Verdict {
-  readonly level: Level;
+  /** `info`: no problem is known, but the checks have not finished. */
+  readonly level: Level | 'info';
   /** Whether the cluster is healthy, and whether a failover now would lose data. */
   readonly sentence: string;
   readonly detail?: string | undefined;

@@ -124,8 +124,11 @@ describe('the sentence about health and data loss', () => {
       });
     });
 
+    test('is loading, neither warns nor calls the cluster healthy', async () => {
+      expect((await verdictWith({ state: 'loading' })).level).toBe('info');
+    });
+
     test.each<[string, Report<never>]>([
-      ['is loading', { state: 'loading' }],
       ['is not configured', { state: 'off' }],
       [
         'is not offered by Patroni',

@@ -52,6 +52,7 @@ const OF_ONE_MACHINE: readonly ConditionName[] = [
   'checksum_failure',
 ];
 const OF_APPLICATIONS: readonly string[] = ['requests_failing/', 'always_failing/', 'application_silent/'];
+const CHECKING: Verdict = { level: 'info', sentence: 'Checking the cluster for problems…' };
 const NAMES = new Intl.ListFormat('en');
 
 export function overviewOf(sources: Sources): Overview {
@@ -66,10 +67,12 @@ export function overviewOf(sources: Sources): Overview {
     snapshot,
     LIVE.filter((name) => name !== 'multiple_primaries' || !sources.mayStraddleSwitchover),
   );
+  const verdict = headlineOf({ ...sources, view: snapshot.view, quorum, config, members, leader, field });
+  const isChecking = [reports.alerts, reports.findings].some((report) => report?.state === 'loading');
   return {
-    verdict: headlineOf({ ...sources, view: snapshot.view, quorum, config, members, leader, field }),
+    verdict: isChecking && verdict.level === 'ok' ? CHECKING : verdict,
     problems: problemList(live, snapshot, reports),
-    isChecking: [reports.alerts, reports.findings].some((report) => (report?.state ?? 'loading') === 'loading'),
+    isChecking,
     leader: leaderName,
     members,
     candidates: field.filter(({ rank }) => rank !== undefined).map(({ name }) => name),

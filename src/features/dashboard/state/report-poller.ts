@@ -50,6 +50,7 @@ export class ReportPoller {
     quorum: LOADING,
   };
   #shape = '';
+  #tickedMs = -Infinity;
 
   constructor(source: DashboardSource, monitor: ClusterMonitor, hub: Hub) {
     this.#source = source;
@@ -58,8 +59,23 @@ export class ReportPoller {
     hub.publish('reports', this.#reports);
   }
 
+  /** Call it before the first page gets its data. Forgets the problems of an earlier visit, and the reports that are overdue. */
+  resume(): void {
+    const nowMs = performance.now();
+    // A page that is reloaded has missed nothing.
+    if (nowMs - this.#tickedMs < SOON_MS) return;
+    for (const name of Object.keys(this.#reports) as (keyof Reports)[]) {
+      if (name !== 'alerts' && name !== 'findings' && nowMs < (this.#dueMs.get(name) ?? 0)) continue;
+      this.#reports = { ...this.#reports, [name]: LOADING };
+      this.#dueMs.delete(name);
+    }
+    this.#hub.publish('reports', this.#reports);
+    if (this.#hub.latest('overview') !== undefined) this.#hub.publish('overview', this.#monitor.overview());
+  }
+
   /** Starts the reads that are due. */
   tick(): void {
+    this.#tickedMs = performance.now();
     const overview = this.#hub.latest('overview');
     if (overview === undefined) return;
     const { leader, etcd, members, configRevision } = overview;
