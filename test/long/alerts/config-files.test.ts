@@ -1,12 +1,14 @@
 // The check of a member's files, on each version of PostgreSQL and without an agent. A real restart says which answer is right.
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { LocalMember } from '../../../src/features/feature.ts';
 import { agentFileMistakes, brokenFiles } from '../../../src/features/health/facts/config-files.ts';
 import { logLanguage } from '../../../src/features/health/facts/log-language.ts';
 import { serverFileMistakes } from '../../../src/features/health/facts/server-files.ts';
+import { runChecked } from '../../../src/local/process/run.ts';
 import { until } from '../../../src/local/wait.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
+import { makeCertificates } from '../../support/certificates.ts';
 import { LoneServer } from '../../support/lone-server.ts';
 import { describeVersions, SUPPORTED_VERSIONS } from '../../support/postgres-versions.ts';
 import { realClock } from '../../support/real-clock.ts';
@@ -14,6 +16,7 @@ import { scratchDirectory } from '../../support/restores.ts';
 
 const BASE = 'postgresql.base.conf';
 const AUTO = 'postgresql.auto.conf';
+const WITH_TLS = "ssl = on\nssl_cert_file = 'own.crt'\nssl_key_file = 'own.key'";
 
 /** The file, the line that is added to it, and the file that is to blame if the start fails. */
 const EDITS: readonly (readonly [string, string, string?])[] = [
@@ -31,6 +34,15 @@ const EDITS: readonly (readonly [string, string, string?])[] = [
   [AUTO, "jit = 'hunter2'", AUTO],
   [AUTO, "shared_preload_libraries = 'pg_stat_statement'", AUTO],
   [AUTO, `shared_preload_libraries = '"pg_stat_statements, auto_explain"'`, AUTO],
+  [BASE, "shared_preload_libraries = ''"],
+  [AUTO, `shared_preload_libraries = '""'`, AUTO],
+  [BASE, "ssl_cert_file = 'absent.crt'"],
+  [AUTO, 'ssl = on', AUTO],
+  [BASE, WITH_TLS],
+  [BASE, `${WITH_TLS}\nssl_dh_params_file = 'absent.pem'`, BASE],
+  [BASE, `${WITH_TLS}\nssl_key_file = 'absent.key'`, BASE],
+  [BASE, `${WITH_TLS}\nssl_ca_file = 'absent.crt'`, BASE],
+  [BASE, `${WITH_TLS}\nssl_crl_file = 'absent.crl'`, BASE],
 ];
 
 async function serverWithBaseFile(version: number) {
@@ -45,6 +57,10 @@ async function serverWithBaseFile(version: number) {
 describeVersions(SUPPORTED_VERSIONS, 'the files of PostgreSQL %i', (version) => {
   test('a file is named exactly if it stops the next start', async () => {
     const { server, member, pathOf, mistakes } = await serverWithBaseFile(version);
+    const certificates = makeCertificates();
+    onTestFinished(() => certificates.remove());
+    await runChecked(['install', '-opostgres', '-m600', certificates.serverCert, pathOf('own.crt')]);
+    await runChecked(['install', '-opostgres', '-m600', certificates.serverKey, pathOf('own.key')]);
     for (const [name, line, blamed] of EDITS) {
       const original = readFileSync(pathOf(name), 'utf8');
       writeFileSync(pathOf(name), `${original}${line}\n`);
@@ -52,7 +68,7 @@ describeVersions(SUPPORTED_VERSIONS, 'the files of PostgreSQL %i', (version) => 
       const found = await mistakes();
       await server.run('pg_ctl', 'stop', '-mi', '-D', server.dataDir);
       const starts = await server.pgCtl('start').then(Boolean, () => false);
-      expect({ line, starts, files: found.map(({ file }) => file) }).toEqual({
+      expect({ line, starts, files: [...new Set(found.map(({ file }) => file))] }).toEqual({
         line,
         starts: blamed === undefined,
         files: blamed === undefined ? [] : [pathOf(blamed)],
@@ -88,6 +104,12 @@ test('what the agent repairs before a start is no mistake', async () => {
   expect(await mistakes()).toEqual([]);
   rmSync(pathOf(BASE));
   expect(await mistakes()).toEqual([]);
+});
+
+test('a missing certificate is named itself if the agent has written its setting', async () => {
+  const { pathOf, mistakes } = await serverWithBaseFile(15);
+  writeFileSync(pathOf('postgresql.conf'), `include '${BASE}'\n${WITH_TLS}\n`);
+  expect((await mistakes()).map(({ file }) => file)).toEqual([pathOf('own.crt'), pathOf('own.key')]);
 });
 
 test.each([

@@ -1,6 +1,7 @@
 // Finds the mistakes in PostgreSQL's configuration files that would stop its next start.
 // pg_file_settings cannot tell, because it shows a valid change that needs a restart as an error too.
 import { isAbsolute, join, resolve } from 'node:path';
+import { booleanFromWord } from '../../../core/settings/boolean-word.ts';
 import { confNamesOf, configDirOf, confPathOf, programIn } from '../../../postgres/access/base/options.ts';
 import { type FileSetting, inEffect, readSettings } from '../../../postgres/access/conf/read-settings.ts';
 import { PLAIN_LOG_ARGUMENTS } from '../../../postgres/jobs/trial/trial-place.ts';
@@ -19,6 +20,14 @@ export interface FileMistake {
 export type ServerPlace = Pick<LocalMember, 'config' | 'dataDir' | 'runAs' | 'sql'>;
 type Settings = ReadonlyMap<string, FileSetting>;
 
+/** The files that a start with `ssl = on` loads, and their defaults. */
+const TLS_FILES = {
+  ssl_cert_file: 'server.crt',
+  ssl_key_file: 'server.key',
+  ssl_ca_file: '',
+  ssl_crl_file: '',
+  ssl_dh_params_file: '',
+};
 const SQL_MS = 2_500;
 const DIRECTORIES = `select max(setting) filter (where name = 'BINDIR') as bin, max(setting) filter (where name = 'PKGLIBDIR') as lib from pg_config`;
 
@@ -46,7 +55,10 @@ export async function serverFileMistakes(member: ServerPlace, deadline: Deadline
   });
   if (code !== 0 && code !== 1) throw new Error('postgres -C gave no verdict');
   const settings = inEffect((await Promise.all([conf, auto].map((file) => readSettings(file).catch(() => [])))).flat());
-  const mistakes = code === 0 ? await missingLibraries(settings, lib) : mistakesIn(stderr, settings);
+  const mistakes =
+    code === 0
+      ? [...(await missingLibraries(settings, lib)), ...(await missingTlsFiles(settings, member.dataDir, conf))]
+      : mistakesIn(stderr, settings);
   // Before each start, the agent writes the generated file again, and replaces a missing base file.
   return mistakes.filter(({ file, problem }) => file !== conf && !(file === base && problem.includes('No such file')));
 }
@@ -67,12 +79,39 @@ async function missingLibraries(settings: Settings, libDir: string): Promise<rea
   const searched = (settings.get('dynamic_library_path')?.value ?? '$libdir').split(':');
   const mistakes: FileMistake[] = [];
   for (const [bare, name = bare.trimEnd()] of value.matchAll(/"([^"]*)"|[^\s,][^,]*/g)) {
+    if (name === '') {
+      mistakes.push({
+        file,
+        problem: `shared_preload_libraries has an empty library name, which is how ALTER SYSTEM stores ''`,
+      });
+      continue;
+    }
     const places = name.includes('/') ? [name] : searched.map((dir) => `${dir}/${name}`);
     const paths = places.map((place) => place.replace(/^\$libdir/, () => libDir));
     if (!paths.every((path) => isAbsolute(path))) continue;
     const found = await Promise.all(paths.flatMap((path) => [exists(path), exists(`${path}.so`)]));
     if (!found.includes(true))
       mistakes.push({ file, problem: `shared_preload_libraries names "${name}", which is not installed` });
+  }
+  return mistakes;
+}
+
+/** Blames the file with the user's setting. If the agent has written the settings to `conf`, it blames the missing file. */
+async function missingTlsFiles(settings: Settings, dataDir: string, conf: string): Promise<readonly FileMistake[]> {
+  const isOn = (name: string): boolean => booleanFromWord(settings.get(name)?.value) === true;
+  // With ssl_sni, PostgreSQL 19 can take its certificates from another file.
+  if (!isOn('ssl') || isOn('ssl_sni')) return [];
+  const mistakes: FileMistake[] = [];
+  for (const [name, usual] of Object.entries(TLS_FILES)) {
+    const { value = usual, file = settings.get('ssl')?.file ?? conf } = settings.get(name) ?? {};
+    const path = resolve(dataDir, value);
+    // The server may be allowed into a directory that is closed to this process.
+    if (value === '' || (await exists(path).catch(() => true))) continue;
+    mistakes.push(
+      file === conf
+        ? { file: path, problem: `ssl is on and ${name} names this file, but it does not exist` }
+        : { file, problem: `ssl is on, but ${name} names "${path}", which does not exist` },
+    );
   }
   return mistakes;
 }
