@@ -3,12 +3,13 @@ import { storeSettings, readSessionSettings } from '../import/adapt/settings.ts'
 import { ifAny } from '../import/lists.ts';
 import { type Archive, except, LARGE_OBJECTS, readArchive } from '../import/load/archive.ts';
 import { inLevels } from '../import/load/named-objects.ts';
+import type { FixedPath } from '../import/load/path-guesses.ts';
+import { guessNotes, lastingNotes } from '../import/load/path-notes.ts';
 import { type Load, restoreInParallel, restoreLargeObjects } from '../import/load/run.ts';
 import {
-  type FixedPath,
   fixPaths,
-  pathNotes,
   readFixedPaths,
+  readGuesses,
   readLoadPaths,
   resetStatement,
   RESTRICTS_REFRESH_SINCE,
@@ -21,7 +22,6 @@ import type { Query } from '../feature.ts';
 import { selectRow } from '../query.ts';
 import { dropChecks } from './exclusions/checks.ts';
 import { type Exclusions, exclusionsOf } from './exclusions/choose.ts';
-import { type Reader, refreshWithReader } from './reader.ts';
 import { usageError } from './request.ts';
 import { viewsIn } from './script.ts';
 import { type CarriedSettings, type DumpedSettings, dumpedSettings, functionPath } from './settings.ts';
@@ -130,42 +130,38 @@ function loadRows(load: Load): Promise<void> {
 /** In the end, only those functions have a fixed search path that an import would give one. */
 export async function loadArchive(load: Load, dump: OpenDump, settings: CarriedSettings): Promise<Loaded> {
   const { target, database, entries } = load;
-  let fixed = await prepareForRows(load, dump);
+  const loading = await prepareForRows(load, dump);
   const refused = await storeSettings(target, database, settings.carried);
   await loadRows(load);
+  let aboutPaths: readonly string[] = [];
   const unfinished = await completeTables(load, async () => {
-    await fixPaths(target, database, fixed, resetStatement);
-    fixed = await asSuperuser(
-      target,
-      (query) =>
-        readFixedPaths(query, functionPath(dump.settings), {
-          writes: false,
-          refreshes: dump.server.version >= RESTRICTS_REFRESH_SINCE,
-        }),
-      database,
-    );
-    await fixPaths(target, database, fixed);
+    aboutPaths = await settlePaths(load, dump, loading);
   });
   const views = entries.flatMap(({ type, sql }) => (type === 'MATERIALIZED VIEW DATA' ? viewsIn(sql) : []));
-  return { views, unfinished, notes: [...pathNotes(fixed), ...settings.notes, ...refused] };
+  return { views, unfinished, notes: [...aboutPaths, ...settings.notes, ...refused] };
 }
 
-/** Run it once the views have their final owners, and those have their rights. A superuser's session gives a `reader`: see `refreshWithReader`. */
-export async function fillViews(
-  here: Query,
-  { settings }: OpenDump,
-  loaded: Loaded,
-  reader?: Reader,
-): Promise<Outcome> {
-  const path = settings.searchPath.join(', ');
-  const { unfilled, notes } =
-    reader === undefined
-      ? { unfilled: await refreshViews(here, loaded.views, path), notes: [] }
-      : await refreshWithReader(here, loaded.views, path, reader);
+/** Replaces the paths that the load needed with those that stay, and returns notes. */
+async function settlePaths(
+  { target, database }: Load,
+  { settings, server }: OpenDump,
+  loading: readonly FixedPath[],
+): Promise<readonly string[]> {
+  const [path, refreshes] = [functionPath(settings), server.version >= RESTRICTS_REFRESH_SINCE];
+  await fixPaths(target, database, loading, resetStatement);
+  const lasting = await asSuperuser(target, (query) => readFixedPaths(query, path, { refreshes }), database);
+  const guesses = await asSuperuser(target, (query) => readGuesses(query, path, { loading, lasting }), database);
+  await fixPaths(target, database, lasting);
+  return [...guessNotes(guesses), ...lastingNotes(lasting)];
+}
+
+/** Run it once the views have their final owners, and those have their rights. */
+export async function fillViews(here: Query, { settings }: OpenDump, loaded: Loaded): Promise<Outcome> {
+  const unfilled = await refreshViews(here, loaded.views, settings.searchPath.join(', '));
   const filtered = ifAny(
     (await here(FILTERED_VIEWS)).map(({ name }) => String(name)),
     (names) =>
       `these materialized views have only the rows that row security shows to their owners in a new session: ${names}`,
   );
-  return { unfinished: [...loaded.unfinished, ...unfilled], notes: [...loaded.notes, ...notes, ...filtered] };
+  return { unfinished: [...loaded.unfinished, ...unfilled], notes: [...loaded.notes, ...filtered] };
 }

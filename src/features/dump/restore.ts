@@ -8,7 +8,6 @@ import { readCatalog, roleNamed } from '../admin/roles/catalog.ts';
 import { usersOf } from '../admin/roles/change.ts';
 import type { Query } from '../feature.ts';
 import { ifAny } from '../import/lists.ts';
-import { fixPaths, readViewPaths, resetStatement } from '../import/load/search-path.ts';
 import { assertFinished } from '../import/load/unfinished.ts';
 import { extensionOf } from '../import/source/survey.ts';
 import { admitPgbouncer, dropSubscriptions, hasPgbouncer } from '../import/staging/staging.ts';
@@ -145,19 +144,11 @@ async function completeViews(job: Job, loaded: Loaded): Promise<Outcome> {
   if (loaded.views.length === 0) return loaded;
   const { notes } = await settle(job);
   job.task.progress({ phase: 'filling materialized views' });
-  const { fixed, inheriting } = await asSuperuser(
-    job.target,
-    (query) => readViewPaths(query, job.dump.settings.searchPath),
-    scratch,
-  );
   const fill = async (query: Query): Promise<Outcome> => {
     await query(`${SESSION}; RESET track_activities`);
-    return fillViews(query, job.dump, { ...loaded, notes: [...notes, ...loaded.notes] }, { role: scratch, inheriting });
+    return fillViews(query, job.dump, { ...loaded, notes: [...notes, ...loaded.notes] });
   };
-  await fixPaths(job.target, scratch, fixed);
-  const outcome = await asSuperuser(job.target, fill, scratch);
-  await fixPaths(job.target, scratch, fixed, resetStatement);
-  return outcome;
+  return asSuperuser(job.target, fill, scratch);
 }
 
 function newScratch({ tools, scratch, access, source }: Job): Promise<void> {

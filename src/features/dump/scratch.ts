@@ -14,6 +14,7 @@ const PREFIX = 'kornak_dump_restore_';
 const CLEAN_UP_MS = 60_000;
 const SCRATCHES = `SELECT datname, oid IN (SELECT subdbid FROM pg_subscription) AS subscribes
   FROM pg_database WHERE datname ~ '^${PREFIX}[0-9a-f]{8}$'`;
+/** Kornak 0.11 also gave such a name to a role that filled materialized views. */
 const LOADERS = `SELECT rolname FROM pg_roles WHERE rolname ~ '^${PREFIX}[0-9a-f]{8}$'`;
 const STAND_INS = `SELECT oid::regrole::text AS name FROM pg_roles r WHERE NOT rolcanlogin AND shobj_description(oid, 'pg_authid') = $1
   AND NOT EXISTS (SELECT FROM pg_shdepend WHERE refobjid = r.oid AND dbid <> 0)`;

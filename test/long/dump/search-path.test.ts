@@ -1,4 +1,4 @@
-// Which functions keep a search path after a restore, and which path a superuser's session gets.
+// Which functions keep a search path after a restore, which guesses the result names, and how materialized views are filled.
 import { appendFileSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { LEFTOVERS } from '../../support/imports.ts';
@@ -146,46 +146,28 @@ test('a table with such a trigger returns to a database that forbids DROP', asyn
   expect(await restore({ ...source, table: 'notes', as: 'notes' })).toMatchObject({ rows: 1 });
 });
 
-test("a superuser's materialized view is filled without what another role has put into the path", async () => {
-  const { server, as, dump, restore } = await startWithDatabase(15);
-  await as(
-    'app',
-    'shop',
-    `create table orders as select 1 as id; create function total() returns bigint language sql as 'select count(*) from orders';
-    create function whoami() returns text language sql as 'select session_user::text'; create materialized view mine as select whoami() as value`,
-  );
-  await server.sql("create materialized view totals as select total(), current_setting('search_path') as path", 'shop');
-  await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
-  expect(await server.sql('select total || path as value from totals', 'copy')).toBe('1""');
-  expect(await server.sql('table mine', 'copy')).toBe('app');
-  expect(await server.sql(FIXED, 'copy')).toBe('null');
-});
-
 describeVersions([13, 15], 'on PostgreSQL %i', (version) => {
-  test("a superuser's materialized view with a query in a string is filled by a role that can only read", async () => {
+  test("a superuser's materialized view with a query in a string is filled", async () => {
     const { server, as, dump, restore } = await startWithDatabase(version);
     await as(
       'app',
       'shop',
       `create table notes as select to_tsvector('simple', 'red green') as words; alter table notes enable row level security;
       create function counted(query text) returns bigint language sql as 'select count(*) from pg_catalog.ts_stat(query)';
-      create function powers() returns bool language sql as $$select current_setting('is_superuser')::bool
-        or has_table_privilege('pg_authid', 'select') or has_table_privilege('public.notes', 'insert')$$;
       revoke execute on function counted from public`,
     );
     await server.sql(
-      `create materialized view words as select word, powers() from ts_stat('select words from notes'); grant select on words to app;
+      `create materialized view words as select word from ts_stat('select words from notes'); grant select on words to app;
       create materialized view total as select counted('select words from notes');
       create materialized view chained as select ndoc from words join ts_stat('select words from notes') using (word);
       create materialized view roles as select count(*) > 0 as value from words, pg_authid`,
       'shop',
     );
     await as('app', 'shop', 'create materialized view mine as select word from words');
-    const { notes } = await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
-    const contents = `select concat_ws(' ', count(*), bool_or(powers), (table total), (select sum(ndoc) from chained),
+    await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
+    const contents = `select concat_ws(' ', count(*), (table total), (select sum(ndoc) from chained),
       (table roles), (select min(word) from mine)) as value from words`;
-    expect(await server.sql(contents, 'copy')).toBe('2 f 2 2 t green');
-    expect(notes?.join()).toMatch(/can only read has filled them: .*public.chained/);
+    expect(await server.sql(contents, 'copy')).toBe('2 2 2 t green');
     expect(await definitionsOf(server, 'copy')).toEqual(await definitionsOf(server, 'shop'));
     expect(await server.sql(LEFTOVERS)).toBe('0');
   });
@@ -220,10 +202,9 @@ test("a materialized view gets the application's path although its owner may not
   await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
   expect(await server.sql('table closed.words', 'copy')).toBe('red analyst public');
   expect(await definitionsOf(server, 'copy')).toEqual(await definitionsOf(server, 'shop'));
-  expect(await server.sql("select count(*) as value from pg_roles where rolname ~ 'deputy'")).toBe('0');
 });
 
-test("a query in a string keeps its meaning in a superuser's materialized view, and its rights if it needs no path", async () => {
+test("a query in a string keeps its meaning in a superuser's materialized view, and has a superuser's rights", async () => {
   const { server, as, dump, restore } = await startWithDatabase(15);
   await as('app', 'shop', "create extension citext; create table people as select 'Ann'::citext as name");
   await server.sql(
@@ -235,8 +216,7 @@ test("a query in a string keeps its meaning in a superuser's materialized view, 
     create materialized view caller as select current_user from ts_stat($$select 'a'::tsvector$$)`,
     'shop',
   );
-  const { notes } = await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
-  expect(notes?.join()).toMatch(/were filled without it.*: public.caller, public.privileged;/);
+  await restore({ dump: await dump('shop'), database: 'shop', as: 'copy' });
   const contents = "select concat_ws(' ', (table later), (table named), (table privileged), (table caller)) as value";
   expect(await server.sql(contents, 'copy')).toBe('1 t t postgres');
   expect(await definitionsOf(server, 'copy')).toEqual(await definitionsOf(server, 'shop'));

@@ -5,8 +5,10 @@ import { shellCommand } from '../../../system/shell-quote.ts';
 import { ifAny } from '../../import/lists.ts';
 import { type Entries, isPlainIndex, readArchive, withDependents } from '../../import/load/archive.ts';
 import { hiddenComparisons, OPERATOR_SCHEMA, readOperators } from '../../import/load/comparisons.ts';
+import type { FixedPath } from '../../import/load/path-guesses.ts';
+import { aboutFunctions, guessNotes } from '../../import/load/path-notes.ts';
 import { EntryFailure } from '../../import/load/run.ts';
-import { type FixedPath, fixStatement, readLoadPaths, resetStatement } from '../../import/load/search-path.ts';
+import { fixStatement, readGuesses, readLoadPaths, resetStatement } from '../../import/load/search-path.ts';
 import { PipelineFailure, runPipeline } from '../../import/target.ts';
 import { errorText } from '../../query.ts';
 import { type Job, superuserClient } from '../as-dumped.ts';
@@ -63,8 +65,10 @@ export async function copyTable(
     : await tools.sql(database, (query) => freeNames(query, RELATION_NAMES, [...parts, ...plain], job.dump.entries));
   const final = await tools.sql(scratch, (query) => renameParts(query, parts, names));
   const indexes = plainIndexes(own, names);
-  const functions = await tools.sql(database, (query) =>
-    readLoadPaths(query, functionPath(job.dump.settings), chosen.evaluated),
+  const path = functionPath(job.dump.settings);
+  const functions = await tools.sql(database, (query) => readLoadPaths(query, path, chosen.evaluated));
+  const guesses = await tools.sql(database, (query) =>
+    readGuesses(query, path, { loading: functions, lasting: [] }, chosen.evaluated),
   );
   const tables = final.filter((part) => !isIndex(part)).map((part) => `--table=${qualified(part)}`);
   // pg_dump reads the names in the encoding in which it writes.
@@ -91,7 +95,7 @@ export async function copyTable(
     runTransaction(target, superuserClient(job, database), writers),
   ).catch((error: unknown) => Promise.reject(withEntry(error, own)));
   const notes = notesOn(isRenamed ? [] : [...names, ...statistics.names], functions);
-  return { notes, unfinished: failedIndexes(indexes, output) };
+  return { notes: [...notes, ...guessNotes(guesses)], unfinished: failedIndexes(indexes, output) };
 }
 
 function notesOn(renamed: readonly (readonly [string, string])[], functions: readonly FixedPath[]): readonly string[] {
@@ -100,8 +104,8 @@ function notesOn(renamed: readonly (readonly [string, string])[], functions: rea
       renamed.map(([before, after]) => `${before} as ${identifier(after)}`),
       (list) => `other objects have their names, so these were restored under new ones: ${list}`,
     ),
-    ...ifAny(
-      functions.map(({ name }) => name),
+    ...aboutFunctions(
+      functions,
       (list) =>
         `these live functions were given a search_path only for the restore; autovacuum may need one too: ${list}`,
     ),

@@ -2,7 +2,9 @@
 import type { Query } from '../../feature.ts';
 import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
 import type { ImportRequest } from '../api.ts';
-import { type FixedPath, pathNotes, readFixedPaths, RESTRICTS_REFRESH_SINCE } from '../load/search-path.ts';
+import type { FixedPath } from '../load/path-guesses.ts';
+import { guessNotes, lastingNotes } from '../load/path-notes.ts';
+import { readFixedPaths, readGuesses, RESTRICTS_REFRESH_SINCE } from '../load/search-path.ts';
 import { EXTENSION_SCHEMAS, PROVIDER_ROLE } from '../source/providers.ts';
 import { SCHEMAS } from '../source/signature.ts';
 import type { Survey } from '../source/survey.ts';
@@ -64,8 +66,8 @@ export async function readAdaptations(
   });
   const refreshes = destination.version >= RESTRICTS_REFRESH_SINCE;
   const excluded = new Set(survey.exclusions.objects.map(({ id }) => id));
-  const pathsFor = async (writes: boolean): Promise<readonly FixedPath[]> =>
-    (await readFixedPaths(source, settings.searchPath, { writes, refreshes }, survey.signature.omittedSchemas)).filter(
+  const pathsFor = async (checks: boolean): Promise<readonly FixedPath[]> =>
+    (await readFixedPaths(source, settings.searchPath, { checks, refreshes }, survey.signature.omittedSchemas)).filter(
       ({ id }) => !excluded.has(id),
     );
   const fixedPaths = await pathsFor(true);
@@ -73,7 +75,10 @@ export async function readAdaptations(
   const lastingIds = new Set(lasting.map(({ id }) => id));
   const grants = await readGrants(source, survey, ownRoles, request.keep_grants === true);
   if (request.allow_administered !== true) refuseAdministered([...rolesOf(destination), ...grants.roles], destination);
-  const aboutPaths = pathNotes(lasting).map((note) => `${note.charAt(0).toUpperCase()}${note.slice(1)}.`);
+  const guesses = await readGuesses(source, settings.searchPath, { loading: fixedPaths, lasting });
+  const aboutPaths = [...guessNotes(guesses), ...lastingNotes(lasting)].map(
+    (note) => `${note.charAt(0).toUpperCase()}${note.slice(1)}.`,
+  );
   return {
     settings: settings.carried,
     fixedPaths,

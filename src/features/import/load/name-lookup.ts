@@ -5,8 +5,9 @@ import { schemaNamed } from '../adapt/settings-plan.ts';
 import { groupedBy } from '../lists.ts';
 import { type Mentions, mentionsIn } from './function-text.ts';
 
-/** A function that has no search path of its own. Types are given by their OIDs. */
+/** A function. Types are given by their OIDs. */
 export interface Body {
+  readonly ownPath: string | null;
   readonly schema: string;
   readonly bareName: string;
   readonly body: string;
@@ -55,26 +56,49 @@ function keyOf({ schema, name }: Pick<Named, 'schema' | 'name'>): string {
   return `${schema}\0${name}`;
 }
 
+const read = new WeakMap<Body, Mentions>();
+
+export function mentionsOf(routine: Body): Mentions {
+  const mentions = read.get(routine) ?? mentionsIn(routine.body, routine.isSql ? routine.parameters : []);
+  read.set(routine, mentions);
+  return mentions;
+}
+
+/**
+ * Returns a function that gives a routine and all that it may call while `schemas` are in the path. It includes a routine that
+ * `hasPath`, but not what that one calls.
+ */
+export function callFinder<T extends Body>(
+  all: readonly T[],
+  hasPath: (routine: T) => boolean,
+): (routine: T, schemas: readonly string[]) => readonly T[] {
+  const routines = groupedBy(all, ({ schema, bareName }) => keyOf({ schema, name: `${bareName}(` }));
+  return (routine, schemas) => {
+    const called = new Set([routine]);
+    for (const each of called) {
+      if (each !== routine && hasPath(each)) continue;
+      const { bare, qualified } = mentionsOf(each);
+      const searched = [...schemas, each.schema].flatMap((schema) => bare.map((name) => ({ schema, name })));
+      for (const name of [...qualified, ...searched]) for (const it of routines.get(keyOf(name)) ?? []) called.add(it);
+    }
+    return [...called];
+  };
+}
+
 /**
  * Returns a function that gives the path that a routine needs, if it needs one. It errs towards yes. Not every function gets a path,
  * because that keeps the planner from inlining it. One outside the user's path, such as a tenant's, looks in its own schema first.
+ * What it calls inherits the path, so that ends with the schemas in which those functions find their names.
  */
 export function pathFinder(
   catalog: Catalog,
   searchPath: readonly string[],
 ): (routine: Body) => readonly string[] | undefined {
   const names = groupedBy(catalog.names, keyOf);
-  const routines = groupedBy(catalog.routines, ({ schema, bareName }) => keyOf({ schema, name: `${bareName}(` }));
+  const calledBy = callFinder(catalog.routines, ({ ownPath }) => ownPath !== null);
   const links = groupedBy(catalog.links, ({ source }) => source);
   const doubtful = new Set(catalog.doubtful.map(keyOf));
   const usable = searchPath.filter((name) => name !== '""');
-  const read = new Map<Body, Mentions>();
-
-  const mentionsOf = (routine: Body): Mentions => {
-    const mentions = read.get(routine) ?? mentionsIn(routine.body, routine.isSql ? routine.parameters : []);
-    read.set(routine, mentions);
-    return mentions;
-  };
 
   const typesIn = (routine: Body): ReadonlySet<string> => {
     const named = mentionsOf(routine).qualified.flatMap((name) => names.get(keyOf(name)) ?? []);
@@ -98,11 +122,10 @@ export function pathFinder(
 
   return (routine) => {
     const path = usable.map(schemaNamed).includes(routine.schema) ? usable : [identifier(routine.schema), ...usable];
-    const called = new Set([routine]);
-    for (const each of called) {
-      if (searches(each, path.map(schemaNamed))) return path;
-      for (const name of mentionsOf(each).qualified) for (const it of routines.get(keyOf(name)) ?? []) called.add(it);
-    }
-    return undefined;
+    const schemas = path.map(schemaNamed);
+    const inheriting = calledBy(routine, schemas).filter(({ ownPath }) => ownPath === null);
+    const outside = inheriting.filter((each) => !schemas.includes(each.schema) && searches(each, [each.schema]));
+    if (outside.length === 0 && !inheriting.some((each) => searches(each, schemas))) return undefined;
+    return [...path, ...new Set(outside.map(({ schema }) => identifier(schema)))];
   };
 }

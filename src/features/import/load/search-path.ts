@@ -3,35 +3,23 @@
 import type { Query } from '../../feature.ts';
 import { selectRows } from '../../query.ts';
 import { pathLiterals } from '../adapt/settings-plan.ts';
-import { chunksOf, groupedBy, ifAny } from '../lists.ts';
+import { chunksOf, groupedBy } from '../lists.ts';
 import type { SourceObject } from '../source/exclusions.ts';
 import { SCHEMAS } from '../source/signature.ts';
 import { extensionOf } from '../source/survey.ts';
 import { asSuperuser, type Primary } from '../target.ts';
-import type { Entries } from './archive.ts';
-import { mentionsIn } from './function-text.ts';
+import type { ArchiveEntry, Entries } from './archive.ts';
 import { type Body, INTEGER_ARRAY, type Named, pathFinder, type TypeLink } from './name-lookup.ts';
-import { OF_SUPERUSER } from './views.ts';
+import { type AddedPaths, findGuesses, type FixedPath, type Guess } from './path-guesses.ts';
 
-/** `name` is the function's signature. */
-export interface FixedPath extends SourceObject {
-  readonly path: string;
-}
-
-/** What runs functions without the session's path, besides the maintenance of indexes, partition keys and statistics. */
-export interface Evaluation {
-  /** Writing rows runs checks and generated columns. */
-  readonly writes: boolean;
-  readonly refreshes: boolean;
-}
-
-export interface ViewPaths {
-  readonly fixed: readonly FixedPath[];
-  /** The signatures of functions that need a path too, but must inherit that of their other callers. */
-  readonly inheriting: readonly string[];
+/** What runs functions without the session's path, besides indexes, partition keys, statistics and generated columns. */
+interface Evaluation {
+  readonly checks?: boolean;
+  readonly refreshes?: boolean;
 }
 
 interface Routine extends SourceObject, Body {
+  readonly argumentTypes: string;
   readonly isImmutable: boolean;
   /** Whether it has an SQL-standard body, whose names are resolved already. The catalog knows what it calls. */
   readonly isBound: boolean;
@@ -40,11 +28,16 @@ interface Routine extends SourceObject, Body {
 
 export const RESTRICTS_REFRESH_SINCE = 17;
 const ROUTINES_PER_COMMIT = 200;
+const RUNS_FUNCTIONS = /^(TABLE|DOMAIN|INDEX|(CHECK )?CONSTRAINT|STATISTICS)$/;
+/** The clauses of a function are indented, and its body starts on the line after them. */
+const BOUND_WITH_PATH = /^ {4}SET search_path TO .*\n(?: {4}SET .*\n)* {4}(?:BEGIN ATOMIC|RETURN )/m;
 const UNKNOWN_OBJECT = { yields: [], requires: null, isHidden: false, refusesNumbers: false };
 
 /** Stands in for the text of an SQL-standard body, so that a call can be followed through it. */
 const BOUND_NAMES = `select coalesce(string_agg(identity, ' '), '') from pg_depend, pg_identify_object(refclassid, refobjid, 0) named
   where (classid, objid) = (p.tableoid, p.oid) and named.schema is not null`;
+
+const OWN_PATH = `(select substr(setting, length('search_path=') + 1) from unnest(proconfig) setting where setting like 'search_path=%')`;
 
 /** Before its version 1.2, earthdistance has the same need, and is mostly used in indexes. */
 const ROUTINES = `select p.tableoid || ' ' || p.oid as id, p.oid::regprocedure::text as name, nspname as schema,
@@ -53,30 +46,35 @@ const ROUTINES = `select p.tableoid || ' ' || p.oid as id, p.oid::regprocedure::
     array(select t.oid::text from pg_type t where t.oid = any(coalesce(proallargtypes, proargtypes) || prorettype)) as types,
     exists (select from pg_type t where t.oid = any(proargtypes) and typtype = 'p') as "isPolymorphic",
     not exists (select from pg_type t where t.oid = any(proargtypes) and (typcategory <> 'N' or t.oid >= 16384)) as "takesNumbers",
-    proname as "bareName", provolatile = 'i' as "isImmutable", ${extensionOf('p')} as extension
+    oidvectortypes(proargtypes) as "argumentTypes",
+    proname as "bareName", provolatile = 'i' as "isImmutable", ${extensionOf('p')} as extension, ${OWN_PATH} as "ownPath"
   from pg_proc p join pg_namespace n on n.oid = pronamespace join pg_language l on l.oid = prolang
   where pronamespace in ${SCHEMAS} and lanpltrusted and coalesce(${extensionOf('p')} = 'earthdistance', true)
-    and prorettype not in ('trigger'::regtype, 'event_trigger'::regtype)
-    and not exists (select from unnest(proconfig) setting where setting like 'search_path=%')`;
+    and prorettype not in ('trigger'::regtype, 'event_trigger'::regtype)`;
 
 /**
- * What indexes, partition keys and statistics call, with $1 also the materialized `views`, and with $2 generated columns and checks. An
+ * What indexes, partition keys, statistics and generated columns call, with $1 also materialized views, and with $2 checks. An
  * index accepts a function that is not immutable only by inlining it, which a fixed path would prevent. To skip
  * partitions or the branches of a union, the planner also looks into the checks of the tables that a view reads.
+ * What an SQL-standard body calls must inherit its path, if it has one. Before PostgreSQL 15, a generated column has the
+ * dependencies of its expression.
  */
-const evaluatedSql = (views = 'true'): string => `with recursive viewed(id) as (
-    select oid from pg_class where relkind = 'm' and $1 and ${views}
+const EVALUATED = `with recursive viewed(id) as (
+    select oid from pg_class where relkind = 'm' and $1
     union select more.* from viewed v, lateral (
       select refobjid from pg_rewrite r join pg_depend on (classid, objid) = (r.tableoid, r.oid)
         where ev_class = v.id and ev_type = '1' and refclassid = 'pg_class'::regclass
       union all select inhrelid from pg_inherits where inhparent = v.id) more),
   used(classid, objid) as (
-    select tableoid, oid from pg_class where oid >= 16384 and (relkind in ('p', 'i', 'I') or relkind = 'm' and $1 and ${views} or relkind = 'r' and $2)
+    select tableoid, oid from pg_class where oid >= 16384 and (relkind in ('r', 'p', 'i', 'I') or relkind = 'm' and $1)
     union select tableoid, oid from pg_constraint where contype = 'c' and ($2 or conrelid in (select id from viewed))
     union select tableoid, oid from pg_statistic_ext
-    union select d.tableoid, d.oid from pg_attrdef d join pg_attribute on (attrelid, attnum) = (adrelid, adnum) where attgenerated <> '' and $2
+    union select d.tableoid, d.oid from pg_attrdef d join pg_attribute on (attrelid, attnum) = (adrelid, adnum) where attgenerated <> ''
     union select more.* from used u, lateral (
-      select refclassid, refobjid from pg_depend where (classid, objid) = (u.classid, u.objid) and deptype in ('n', 'a') and (objsubid = 0 or $2)
+      select refclassid, refobjid from pg_depend where (classid, objid) = (u.classid, u.objid) and deptype in ('n', 'a')
+        and (objsubid = 0 or $2 or refclassid <> 'pg_type'::regclass)
+        and not exists (select from pg_proc p where (p.tableoid, p.oid) = (classid, objid) and prosrc = '' and ${OWN_PATH} is not null
+          and refclassid <> 'pg_type'::regclass)
         and (refclassid <> 'pg_class'::regclass or classid = 'pg_rewrite'::regclass or classid = 'pg_proc'::regclass)
       union all select tableoid, oid from pg_rewrite where u.classid = 'pg_class'::regclass and ev_class = u.objid and ev_type = '1'
       union all select tableoid, oid from pg_constraint where u.classid = 'pg_type'::regclass and contypid = u.objid) more)
@@ -119,12 +117,16 @@ const TYPE_LINKS = `select distinct source::text, target::text from (
     union all select 'int2[]'::regtype, ${INTEGER_ARRAY}::oid) links(source, target)
   where target >= 16384 or target in (${INTEGER_ARRAY}, 'int2[]'::regtype)`;
 
-/** The views, and the domains whose checks call a user's function. Those functions run with the path of whoever names them. */
+/** The views, and the domains, operators and aggregates that call a user's function. It runs with the path of whoever names them. */
 const DOUBTFUL = `select nspname as schema, typname as name from pg_type t join pg_namespace n on n.oid = typnamespace
   where t.oid >= 16384 and (exists (select from pg_class c where c.oid = typrelid and relkind = 'v')
     or typtype = 'd' and (exists (select from pg_type base where base.oid = t.typbasetype and base.typtype = 'd')
       or exists (select from pg_constraint c join pg_depend on (classid, objid) = (c.tableoid, c.oid)
-        where contypid = t.oid and refclassid = 'pg_proc'::regclass)))`;
+        where contypid = t.oid and refclassid = 'pg_proc'::regclass)))
+  union all select nspname, name from (select oprnamespace, oprname::text, oprcode from pg_operator
+      union all select pronamespace, proname || '(', unnest(array[aggtransfn, aggfinalfn]) from pg_aggregate join pg_proc a on a.oid = aggfnoid
+    ) callers(namespace, name, called) join pg_namespace n on n.oid = namespace join pg_proc p on p.oid = called
+    join pg_language l on l.oid = prolang where p.oid >= 16384 and lanpltrusted and ${extensionOf('p')} is null`;
 
 /** Returns the `candidates` among the `routines` that need a path. */
 async function needingPath(
@@ -139,55 +141,58 @@ async function needingPath(
   const doubtful = await selectRows<Pick<Named, 'schema' | 'name'>>(query, DOUBTFUL);
   const pathFor = pathFinder({ routines, names, links, doubtful }, searchPath);
   return candidates.flatMap((routine) => {
-    const path = routine.isBound ? undefined : pathFor(routine);
-    return path === undefined ? [] : { id: routine.id, name: routine.name, path: [...path, 'pg_temp'].join(', ') };
+    const path = routine.isBound || routine.ownPath !== null ? undefined : pathFor(routine);
+    const { id, name, bareName } = routine;
+    return path === undefined ? [] : { id, name, bareName, path: [...path, 'pg_temp'].join(', ') };
   });
+}
+
+/** Returns a test for the functions that PostgreSQL runs without the session's path in a complete database. */
+async function evaluatedIn(query: Query, evaluation: Evaluation): Promise<(routine: Routine) => boolean> {
+  const { checks = false, refreshes = false } = evaluation;
+  const evaluated = await selectRows<{ id: string; isIndexed: boolean }>(query, EVALUATED, [refreshes, checks]);
+  const isIndexed = new Map(evaluated.map((it) => [it.id, it.isIndexed]));
+  return ({ id, isImmutable }) => isIndexed.has(id) && (isImmutable || isIndexed.get(id) === false);
 }
 
 /** The functions of a complete database that need a path. */
 export async function readFixedPaths(
   query: Query,
   searchPath: readonly string[],
-  { writes, refreshes }: Evaluation,
+  evaluation: Evaluation,
   omittedSchemas: readonly string[] = [],
 ): Promise<readonly FixedPath[]> {
-  const evaluated = await selectRows<{ id: string; isIndexed: boolean }>(query, evaluatedSql(), [refreshes, writes]);
-  if (evaluated.length === 0) return [];
-  const isIndexed = new Map(evaluated.map((it) => [it.id, it.isIndexed]));
+  const isEvaluated = await evaluatedIn(query, evaluation);
   const routines = await selectRows<Routine>(query, `${ROUTINES} order by name`, [[]]);
-  const candidates = routines.filter(
-    ({ id, schema, isImmutable }) =>
-      isIndexed.has(id) && (isImmutable || isIndexed.get(id) === false) && !omittedSchemas.includes(schema),
-  );
+  const candidates = routines.filter((routine) => isEvaluated(routine) && !omittedSchemas.includes(routine.schema));
   return needingPath(query, { routines, candidates }, searchPath);
 }
 
-/** The names that functions with a path of their own mention. What they call must inherit that path. */
-async function namedWithOwnPath(query: Query): Promise<ReadonlySet<string>> {
-  const bodies = await query(`select distinct prosrc from pg_proc
-    where oid >= 16384 and exists (select from unnest(proconfig) setting where setting like 'search_path=%')`);
-  const mentions = bodies.map(({ prosrc }) => mentionsIn(String(prosrc), []));
-  return new Set(mentions.flatMap(({ bare, qualified }) => [...bare, ...qualified.map(({ name }) => name)]));
+/** Whether the type of an argument is written with its schema and in quotes depends on the program and its settings. */
+function signatureKey(schema: string, signature: string): string {
+  return `${schema}.${signature.replaceAll(/(?:"[^"]*"|[^\s(,."]+)\.|"/g, '').replaceAll(/\s/g, ' ')}`;
 }
 
 /**
- * The functions that need a path for the time in which a superuser fills its materialized views. See `refreshViews`. The path
- * stands in for the session's, so it starts with that, and the functions that they call inherit it.
+ * Returns a test for the functions that a table, a domain, an index, a constraint or a statistics object among the entries depends
+ * on. Their helpers are not among them, because those must inherit the path of their caller.
  */
-export async function readViewPaths(query: Query, searchPath: readonly string[]): Promise<ViewPaths> {
-  const views = await query(`select from pg_class where relkind = 'm' and ${OF_SUPERUSER}`);
-  if (views.length === 0) return { fixed: [], inheriting: [] };
-  const text = evaluatedSql(OF_SUPERUSER);
-  const evaluated = await selectRows<{ id: string; isIndexed: boolean }>(query, text, [true, false]);
-  const called = new Set(evaluated.flatMap(({ id, isIndexed }) => (isIndexed ? [] : id)));
-  const named = await namedWithOwnPath(query);
-  const routines = await selectRows<Routine>(query, ROUTINES, [[]]);
-  const candidates = routines.filter(({ id }) => called.has(id));
-  const shared = new Set(candidates.flatMap(({ id, bareName }) => (named.has(`${bareName}(`) ? id : [])));
-  const needing = await needingPath(query, { routines, candidates }, searchPath);
-  return {
-    fixed: needing.flatMap((it) => (shared.has(it.id) ? [] : { ...it, path: [...searchPath, it.path].join(', ') })),
-    inheriting: needing.flatMap(({ id, name }) => (shared.has(id) ? name : [])),
+function usedIn(entries: Entries): (routine: Routine) => boolean {
+  const byId = new Map(entries.map((entry) => [entry.id, entry]));
+  const used = new Set<ArchiveEntry>(entries.filter(({ type }) => RUNS_FUNCTIONS.test(type)));
+  for (const { type, sql, needs } of used)
+    if (type !== 'MATERIALIZED VIEW' && !(type === 'FUNCTION' && BOUND_WITH_PATH.test(sql)))
+      for (const needed of needs.flatMap((id) => byId.get(id) ?? [])) used.add(needed);
+  const indexed = new Set(entries.flatMap(({ type, needs }) => (type === 'INDEX' ? needs : [])));
+  const functions = groupedBy(
+    [...used].filter(({ type }) => type === 'FUNCTION'),
+    ({ schema, name }) => signatureKey(schema, name),
+  );
+  const extensions = new Set([...used].flatMap(({ type, name }) => (type === 'EXTENSION' ? name : [])));
+  return (routine) => {
+    const own = functions.get(signatureKey(routine.schema, `${routine.bareName}(${routine.argumentTypes})`));
+    if (own === undefined) return extensions.has(routine.extension ?? '');
+    return routine.isImmutable || !own.some(({ id }) => indexed.has(id));
   };
 }
 
@@ -197,22 +202,26 @@ export async function readLoadPaths(
   searchPath: readonly string[],
   entries: Entries,
 ): Promise<readonly FixedPath[]> {
-  const indexed = new Set(entries.flatMap(({ type, needs }) => (type === 'INDEX' ? needs : [])));
-  const functions = groupedBy(
-    entries.filter(({ type }) => type === 'FUNCTION'),
-    ({ schema, name }) => `${schema}.${name.replace(/\(.*/, '')}`,
-  );
-  const extensions = new Set(entries.flatMap(({ type, name }) => (type === 'EXTENSION' ? name : [])));
   const routines = await selectRows<Routine>(query, ROUTINES, [[]]);
-  const candidates = routines.filter((routine) => {
-    const own = functions.get(`${routine.schema}.${routine.bareName}`);
-    if (own === undefined) return extensions.has(routine.extension ?? '');
-    return routine.isImmutable || !own.some(({ id }) => indexed.has(id));
-  });
+  const candidates = routines.filter(usedIn(entries));
   const futureNames = entries
     .filter(({ section }) => section === 'pre-data')
     .map(({ schema, name }) => ({ schema, name: name.replace(/\(.*/, '('), ...UNKNOWN_OBJECT }));
   return needingPath(query, { routines, candidates }, searchPath, futureNames);
+}
+
+/** The `added` paths that may change results. None may be set at this time. `entries` stand in for tables that the catalog lacks. */
+export async function readGuesses(
+  query: Query,
+  searchPath: readonly string[],
+  added: AddedPaths,
+  entries?: Entries,
+): Promise<readonly Guess[]> {
+  if (added.loading.length + added.lasting.length === 0) return [];
+  const routines = await selectRows<Routine>(query, `${ROUTINES} order by name`, [[]]);
+  const names = await selectRows<Named>(query, NAMES);
+  const storing = routines.filter(entries === undefined ? await evaluatedIn(query, {}) : usedIn(entries));
+  return findGuesses({ routines, storing, names, searchPath }, added);
 }
 
 export function fixStatement({ name, path }: FixedPath): string {
@@ -221,19 +230,6 @@ export function fixStatement({ name, path }: FixedPath): string {
 
 export function resetStatement({ name }: FixedPath): string {
   return `ALTER ROUTINE ${name} RESET search_path`;
-}
-
-/** Tells the user about the paths that stay. The text starts in lower case, and has no full stop. */
-export function pathNotes(fixed: readonly FixedPath[]): readonly string[] {
-  const [first] = fixed;
-  if (first === undefined) return [];
-  const others = fixed.length > 1 ? ', and likewise for the others' : '';
-  return ifAny(
-    fixed.map(({ name }) => name),
-    (names) =>
-      `these functions get a fixed search_path, because PostgreSQL also runs them without the session's: ${names}; ` +
-      `queries that call them may be slower; once a function qualifies all of its names, run: ${resetStatement(first)}${others}`,
-  );
 }
 
 /** Skips a function that is missing, which the restore reports. The superuser owns those of extensions. */

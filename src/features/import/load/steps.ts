@@ -18,15 +18,16 @@ export interface PathRepair {
 /** Each run of pg_restore reads the whole table of contents. More runs only pay if there are enough rows to keep one job busy for long. */
 const INDEX_RUNS_PER_JOB = 16;
 const BYTES_PER_INDEX_RUN = 64 * 2 ** 20;
-/** Creating or attaching such a table already looks into its functions. A default is only stored. */
-const EVALUATES = / GENERATED ALWAYS AS \(|PARTITION BY |CHECK \(/;
 
 /** The rights on a schema come early, because a search path skips the schemas that a table's owner may not use. */
 function isLate({ section, text }: ArchiveEntry): boolean {
   return section === 'post-data' || (section === 'pre-data' && /^ACL (?!- SCHEMA )/.test(text));
 }
 
-/** Creates all that comes before the rows. A function gets its search path before a table that looks into it is created. */
+/**
+ * Creates all that comes before the rows. A table follows the search paths of the functions that it needs, because creating it can
+ * already look into them: for a generated column, for a partition key, or to check a default against a domain.
+ */
 export async function createTables(load: Load, repair: PathRepair): Promise<void> {
   const { substitute } = load;
   // The functions of extensions may exist already.
@@ -52,7 +53,7 @@ function inRounds({ entries, substitute }: Load, repair: PathRepair): readonly E
     const named = namedBy(entry);
     const needed = [...entry.needs, ...named.map(({ id }) => id)].flatMap((id) => placed.get(id) ?? []);
     const latest = (key: 'exists' | 'isRepaired'): number => needed.reduce((max, it) => Math.max(max, it[key]), 0);
-    const round = latest(entry.type === 'TABLE' && EVALUATES.test(entry.sql) ? 'isRepaired' : 'exists');
+    const round = latest(entry.type === 'TABLE' ? 'isRepaired' : 'exists');
     const exists = substitute?.concerns(entry) === true ? round + 1 : round;
     // pg_dump may put a function after one that calls it, and even after a table that looks into the caller.
     const callsLater = named.some((it) => it !== entry && it.type === 'FUNCTION' && !placed.has(it.id));
