@@ -34,6 +34,7 @@ type Problems = readonly string[];
 const LEFT_OUT = /^(OWNER OF|ACL|DEFAULT ACL|EVENT TRIGGER|PUBLICATION|COMMENT - EVENT TRIGGER|SCHEMA - public)\b/;
 /** What a table loses under a new name. */
 const TIES = /^(FOREIGN KEYS|TRIGGERS|RULES|STATISTICS)$/;
+const VALUES = /^(ROWS|ANSWER)\b/;
 const ADDED_PATH = /^ +SET search_path TO .*\n/m;
 const UPDATES = `select format('update only %s set %2$I = %2$I where id <> 1', c.oid::regclass, attname) as text
   from pg_class c join pg_attribute on attrelid = c.oid and attnum = 2 where c.oid >= 16384 and relkind = 'r'
@@ -173,6 +174,14 @@ async function followClone(trial: Trial): Promise<ImportResult> {
   return started;
 }
 
+/** The relations that may have other values, because the result names their function. */
+function guessedRelations({ guesses }: Script, notes: readonly string[] = []): readonly string[] {
+  const named = notes.filter((note) => note.includes('is a guess')).join();
+  return guesses.flatMap(({ relation, routine }) =>
+    named.includes(`.${routine.bareName}(integer) (`) ? relation : [],
+  );
+}
+
 async function compareCopy(
   { lab: { server }, script, original, reference }: Trial,
   database: string,
@@ -187,8 +196,8 @@ async function compareCopy(
       const mayGetPath = isEvaluated && resolution !== 'plain' && !ADDED_PATH.test(original.get(key) ?? '');
       if (!mayGetPath || !ADDED_PATH.test(definition)) continue;
       facts.set(key, definition.replace(ADDED_PATH, ''));
-      if (!notes.some((note) => /search.path/.test(note)))
-        problems.push(`${key}: the result does not mention its path`);
+      if (!notes.some((note) => note.includes('fixed search_path') && note.includes(bareName)))
+        problems.push(`${key}: the result does not name its path`);
     }
   // Like autovacuum, this has no search path.
   await inDatabase(server, database, async (query) => {
@@ -198,11 +207,16 @@ async function compareCopy(
         problems.push(`maintenance of ${String(name)} fails: ${errorText(error)}`),
       );
   });
-  const answers = only(original, (key) => key.startsWith('ANSWER '));
+  const guessed = guessedRelations(script, notes);
+  const isCertain = (key: string): boolean => !(VALUES.test(key) && guessed.some((name) => key.includes(name)));
+  const answers = only(original, (key) => key.startsWith('ANSWER ') && isCertain(key));
+  const isCompared = (key: string): boolean => isKept(key) && isCertain(key);
   return [
-    ...differences(only(original, isKept), only(facts, isKept), reference),
+    ...differences(only(original, isCompared), only(facts, isCompared), reference),
     ...problems,
-    ...differences(answers, await answersOf(server, database, script.probes)).map((text) => `after REINDEX: ${text}`),
+    ...differences(answers, only(await answersOf(server, database, script.probes), isCertain)).map(
+      (text) => `after REINDEX: ${text}`,
+    ),
   ];
 }
 
@@ -231,15 +245,21 @@ async function checkTable(trial: Trial): Promise<Problems> {
   const run = (statement: string) => inDatabase(server, DATABASE, (query) => query(statement));
   const isKept = (key: string): boolean => !TIES.test(key);
 
-  const beside = (await restore(trial, { table })).table ?? '';
-  const copied = differences(only(shape, isKept), await shapeOf(server, DATABASE, beside));
+  const unexplained = (found: Problems, { notes }: DumpRestored): Problems =>
+    guessedRelations(script, notes).some((name) => table.includes(name))
+      ? found.filter((text) => !VALUES.test(text))
+      : found;
+
+  const first = await restore(trial, { table });
+  const beside = first.table ?? '';
+  const copied = unexplained(differences(only(shape, isKept), await shapeOf(server, DATABASE, beside)), first);
   await run(`drop table ${beside} cascade`);
 
   // A renamed partition would still take its parent's rows.
   const isRenamed = chance.happens(0.4) && !/part_\d+"$/.test(table);
   await run(isRenamed ? `alter table ${table} rename to damaged` : `drop table ${table} cascade`);
   const before = await factsOf(server, DATABASE, []);
-  await restore(trial, { table, as: table });
+  const second = await restore(trial, { table, as: table });
   const after = await factsOf(server, DATABASE, probes);
   const [isOld, isNew] = [(key: string) => before.has(key), (key: string) => after.has(key) && !before.has(key)];
   // A parent's rows and indexes are complete again once its partition is back.
@@ -247,8 +267,8 @@ async function checkTable(trial: Trial): Promise<Problems> {
   return [
     ...copied.map((text) => `${table} under a new name: ${text}`),
     ...[
-      ...differences(shape, await shapeOf(server, DATABASE, table)),
-      ...differences(only(original, isNew), only(after, isNew)).filter(
+      ...unexplained(differences(shape, await shapeOf(server, DATABASE, table)), second),
+      ...unexplained(differences(only(original, isNew), only(after, isNew)), second).filter(
         (text) => !isRenamed || text.startsWith('ANSWER '),
       ),
       ...changed.map((text) => `changed another object: ${text}`),

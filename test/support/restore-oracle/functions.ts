@@ -1,9 +1,11 @@
 // Generates the functions that tables and views use, and records which of them may need a search path.
 import { literal } from '../../../src/core/model/sql-quote.ts';
-import type { ColumnType, Expression } from './column-types.ts';
+import type { ColumnType, Expression, Resolution } from './column-types.ts';
 import type { Routine, Scope } from './script.ts';
 
 export type Result = 'bool' | 'text';
+
+type Form = 'sql' | 'plpgsql' | 'standard';
 
 interface Signature {
   readonly parameters: string;
@@ -29,10 +31,16 @@ export function addFunction(scope: Scope, type: ColumnType, result: Result): Rou
   return routine;
 }
 
-function formFor({ chance }: Scope, { sql, resolution }: Expression): 'sql' | 'plpgsql' | 'standard' {
+function formFor({ chance }: Scope, { sql, resolution }: Expression): Form {
   const form = chance.oneOf('sql', 'sql', 'sql', 'plpgsql', 'standard');
   // In a standard body, pg_dump cannot write which `=` these mean, so every restore silently gets that of text.
   return form === 'standard' && resolution === 'searching' && /^(case|nullif)/.test(sql) ? 'sql' : form;
+}
+
+/** The server resolves the names of a standard body when it creates the function. PL/pgSQL has variables of unknown types. */
+function resolutionOf({ script }: Scope, form: Form, body: Expression, callee?: Routine): Resolution {
+  const inherited = form === 'standard' ? (callee?.resolution ?? 'plain') : body.resolution;
+  return form === 'plpgsql' && inherited === 'plain' && script.extensions.length > 0 ? 'doubtful' : inherited;
 }
 
 function define(scope: Scope, { parameters, result }: Signature, body: Expression, callee?: Routine): Routine {
@@ -41,10 +49,7 @@ function define(scope: Scope, { parameters, result }: Signature, body: Expressio
   const name = scope.qualifiedName(bareName);
   const form = formFor(scope, body);
   const hasOwnPath = chance.happens(0.12);
-  // The server resolves the names of a standard body when it creates the function. PL/pgSQL has variables of unknown types.
-  const inherited = form === 'standard' ? (callee?.resolution ?? 'plain') : body.resolution;
-  const isDoubtful = form === 'plpgsql' && inherited === 'plain' && script.extensions.length > 0;
-  const resolution = isDoubtful ? 'doubtful' : inherited;
+  const resolution = resolutionOf(scope, form, body, callee);
   const text = {
     sql: `language sql as ${literal(`select ${body.sql}`)}`,
     plpgsql: `language plpgsql as ${literal(`begin\n  return ${body.sql};\nend`)}`,
@@ -57,7 +62,14 @@ function define(scope: Scope, { parameters, result }: Signature, body: Expressio
   scope.create(`create ${object} returns ${result} immutable ${options} ${path} ${text}`, object);
   scope.grant(object, 'execute');
   if (!hasOwnPath && path !== '') script.closing.push(`alter function ${name} reset search_path`);
-  const routine = { name, bareName, resolution, callee, isEvaluated: false };
+  const isTransparent = form === 'standard' && !hasOwnPath;
+  const routine = {
+    name,
+    bareName,
+    resolution,
+    callee: isTransparent ? callee : undefined,
+    isEvaluated: false,
+  };
   script.routines.push(routine);
   return routine;
 }

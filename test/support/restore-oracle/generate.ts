@@ -3,8 +3,9 @@ import { Chance } from '../../../sim/time/chance.ts';
 import { identifier } from '../../../src/core/model/sql-quote.ts';
 import { EXTENSIONS } from './column-types.ts';
 import { evaluated } from './functions.ts';
+import { addPathObjects } from './paths.ts';
 import { addObstacle, RARER_OBJECTS } from './rarer.ts';
-import { DATABASE, OWNER, Scope, type Script } from './script.ts';
+import { DATABASE, emptyScript, OWNER, Scope, type Script } from './script.ts';
 import { addCall, addTable, createIndex, type Table } from './tables.ts';
 
 const SETTINGS = [
@@ -18,7 +19,7 @@ export function generate(seed: number): Script {
   const chance = new Chance(seed);
   const share = chance.oneOf(0, 0.3, 0.5, 0.8);
   const extensions = EXTENSIONS.filter(() => chance.happens(share));
-  const script: Script = { statements: [], closing: [], repairs: [], routines: [], probes: [], tables: [], extensions };
+  const script = emptyScript(extensions);
   const [home, extensionSchema] = [
     chance.oneOf('public', 'public', 'core', 'Sales Dept'),
     chance.oneOf('public', 'ext'),
@@ -46,6 +47,7 @@ export function generate(seed: number): Script {
   for (const add of RARER_OBJECTS)
     if (filled.length > 0 && chance.happens(0.2)) add(main, chance.pick(filled) as Table);
   if (filled.length > 0 && chance.happens(0.15)) addObstacle(main, chance.pick(filled) as Table);
+  addPathObjects(main);
   main.add(...script.closing.splice(0), 'reset session authorization', ...superuserStatements);
   return script;
 }

@@ -13,6 +13,7 @@ export interface Routine {
   readonly bareName: string;
   /** Counts the functions that it calls. */
   readonly resolution: Resolution;
+  /** What it calls from an SQL-standard body, if it has no path of its own. Only such a helper may get a path in its place. */
   readonly callee?: Routine | undefined;
   /** Whether an index, a constraint, a generated column or the like calls it, so that it can run without a session's path. */
   isEvaluated: boolean;
@@ -25,6 +26,13 @@ export interface Probe {
   readonly sql: string;
 }
 
+/** A table or a materialized view whose values may differ, if the result says that the routine's path is a guess. */
+interface Guess {
+  /** Without its schema. */
+  readonly relation: string;
+  readonly routine: Routine;
+}
+
 export interface Script {
   /** A superuser's session runs them in this order. */
   readonly statements: string[];
@@ -34,9 +42,14 @@ export interface Script {
   readonly repairs: string[];
   readonly routines: Routine[];
   readonly probes: Probe[];
+  readonly guesses: Guess[];
   /** Qualified and quoted. */
   readonly tables: string[];
   readonly extensions: readonly string[];
+}
+
+export function emptyScript(extensions: readonly string[]): Script {
+  return { statements: [], closing: [], repairs: [], routines: [], probes: [], guesses: [], tables: [], extensions };
 }
 
 const ODD_NAMES = ['Order Items ', 'größe_', 'it\'s "a" ', 'a.b;', 'TABLE x '];
