@@ -112,7 +112,7 @@ test("a function that tenants' sessions share is named, but not those that each 
 
 test.each([
   ['ext', true],
-  ['public', false],
+  ['"$user", public', false],
 ])("a check's function that an index calls under the path %s is named: %s", async (path, isNamed) => {
   const { guessesOf } = await start(
     15,

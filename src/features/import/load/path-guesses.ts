@@ -39,9 +39,11 @@ function homesOf(names: readonly Pick<Named, 'schema' | 'name'>[]): ReadonlyMap<
   return new Map(groups.map(([name, all]) => [name, new Set(all.map(({ schema }) => schema))]));
 }
 
-/** Two paths with the same result find the same objects, apart from temporary ones. */
+/** Makes paths comparable. A name that a user's own schema has too counts as ambiguous anyway. */
 function orderOf(schemas: readonly string[]): string {
-  return JSON.stringify(schemas.filter((name, at) => name !== 'pg_temp' && !(name === 'pg_catalog' && at === 0)));
+  return JSON.stringify(
+    schemas.filter((name, at) => !/^(pg_temp|\$user)$/.test(name) && !(name === 'pg_catalog' && at === 0)),
+  );
 }
 
 export function findGuesses(database: Database, { loading, lasting }: AddedPaths): readonly Guess[] {
