@@ -6,21 +6,22 @@ import { binDirOf } from '../../support/postgres-versions.ts';
 import { checkSeed, LOADS, startOracle } from '../../support/restore-oracle/check.ts';
 import { generate } from '../../support/restore-oracle/generate.ts';
 
-const USAGE = `usage: npm run restore-oracle -- [--minutes N] [--seed N] [--versions 15,18] [--only ${LOADS.join(',')}] [--sql]
-Without --minutes, it runs one seed on each version. With it, the seeds count up from --seed, and the versions alternate.
+const USAGE = `usage: npm run restore-oracle -- [--minutes N | --seeds N] [--seed N] [--versions 15,18] [--only ${LOADS.join(',')}] [--sql]
+Without --minutes or --seeds, it runs one seed on each version. Otherwise, the seeds count up from --seed, and the versions alternate.
 It goes on after a seed has failed, and then exits with 1. --sql only prints the seed's database.`;
 const PROBLEMS_SHOWN = 12;
 
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '0' },
+    seeds: { type: 'string', default: '0' },
     seed: { type: 'string', default: String(randomInt(1_000_000_000)) },
     versions: { type: 'string', default: '15,18' },
     only: { type: 'string', default: LOADS.join() },
     sql: { type: 'boolean', default: false },
   },
 });
-const [minutes, first] = [Number(values.minutes), Number(values.seed)];
+const [minutes, count, first] = [Number(values.minutes), Number(values.seeds), Number(values.seed)];
 const versions = values.versions.split(',').map(Number);
 const loads = LOADS.filter((load) => values.only.split(',').includes(load));
 
@@ -29,7 +30,7 @@ function refuse(reason: string): never {
   process.exit(2);
 }
 
-if (!(minutes >= 0) || !Number.isInteger(first)) refuse('--minutes and --seed must be numbers');
+if (!(minutes >= 0 && count >= 0) || !Number.isInteger(first)) refuse('--minutes, --seeds and --seed must be numbers');
 if (loads.length !== values.only.split(',').length) refuse(`--only ${values.only} names an unknown load`);
 if (versions.some((version) => binDirOf(version) === undefined))
   refuse(`PostgreSQL ${values.versions} must be installed`);
@@ -42,9 +43,9 @@ async function runSeeds(onEnd: (cleanUp: () => void | Promise<void>) => void): P
     servers.push({ version, lab: await startOracle(version, onEnd), passed: 0, failed: 0 });
   const startMs = performance.now();
   const goesOn = (turn: number): boolean =>
-    minutes === 0 ? turn < versions.length : performance.now() - startMs < minutes * 60_000;
+    minutes === 0 ? turn < (count || versions.length) : performance.now() - startMs < minutes * 60_000;
   for (let turn = 0; goesOn(turn) && !stopped.signal.aborted; turn += 1) {
-    const [server, seed] = [servers[turn % servers.length], minutes === 0 ? first : first + turn];
+    const [server, seed] = [servers[turn % servers.length], minutes + count === 0 ? first : first + turn];
     if (server === undefined) break;
     const problems = await checkSeed(server.lab, seed, loads).catch((error: unknown) => [errorText(error)]);
     server[problems.length === 0 ? 'passed' : 'failed'] += 1;
