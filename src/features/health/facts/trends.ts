@@ -56,7 +56,7 @@ const SILENCE = z.object({
 });
 export type Silence = Shape<typeof SILENCE>;
 
-/** A statement or a login that regularly worked has failed at least three times, and has not worked since. */
+/** A statement or a login that regularly worked has failed at least three times over a minute or more, and has not worked since. */
 const BREAKAGE = z.object({
   since_ms: z.number(),
   failures: z.number(),

@@ -41,10 +41,7 @@ type Attempts = Pick<Failure, 'key' | 'kind' | 'message' | 'text' | 'database'> 
   Readonly<{ count: number; isMixed: boolean }>;
 
 const LOGIN = 'login';
-/**
- * A run of this many failures is reported when a deploy or a failover would have ended. They must be spread over `spanMs`, because
- * old code fails briefly in a deploy, and a person repeats a wrong input or password at once.
- */
+/** A run is reported when a failover would have ended. Its failures must span `spanMs`, which those of a deploy or a typo do not. */
 const RUN = { count: 3, lengthMs: 2 * MINUTE_MS, spanMs: MINUTE_MS };
 /** A login waits longer, so that `requests_failing` comes first if it applies. */
 const LOGIN_RUN_MS = 150_000;
