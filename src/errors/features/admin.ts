@@ -26,6 +26,11 @@ export const ADMIN_ERRORS = {
     message: 'there is no user "{name}"',
     hint: '"kornakctl user list" shows the users; names are case-sensitive',
   }),
+  noLogin: defineError({
+    code: 'KN0736',
+    message: 'role "{name}" cannot log in, because it lacks the LOGIN attribute',
+    hint: 'if it should log in, run this in "kornakctl psql", and repeat the command: ALTER ROLE {role} LOGIN;',
+  }),
   userInUse: defineError({
     code: 'KN0706',
     message: 'user "{name}" owns objects or has privileges in: {databases} {statements}',

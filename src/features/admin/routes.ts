@@ -85,7 +85,7 @@ export const ADMIN_ROUTES: readonly FeatureRoute<AdminService>[] = [
   }),
   route({
     ...ADMIN_API.users,
-    doc: 'The PostgreSQL users and their rights.',
+    doc: 'The PostgreSQL users with their rights, limits and settings.',
     handle: async (_, admin) => ok(await admin.exclusively(() => listUsers(admin.sql))),
   }),
   secretRoute(

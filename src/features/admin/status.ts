@@ -88,5 +88,10 @@ export const USER_INFO = z.object({
   memberOf: z.array(z.string()),
   password: z.enum(['scram', 'md5', 'none']),
   salt: z.object({ iterations: z.number(), salt: z.string() }).optional(),
+  /** VALID UNTIL, judged by the server's clock. Kornak 0.11 sends none of the following fields. */
+  expiry: z.object({ at: z.string(), hasPassed: z.boolean() }).optional(),
+  connectionLimit: z.number().optional(),
+  /** Those of ALTER ROLE … SET, with their secrets hidden. */
+  settings: z.array(z.object({ name: z.string(), value: z.string(), database: z.string().optional() })).optional(),
 });
 export type UserInfo = Shape<typeof USER_INFO>;

@@ -36,6 +36,12 @@ test('secrets go to a member only from its own machine, until tls init has secur
   expect(await ctlWithInput(leader, 'пароль\n', ...create)).toMatchObject({ code: 0 });
   expect((await ctlWithInput(leader, 'пароль\n', ...create)).stdout).toBe('Not changed\n');
   expect((await leader.ctl('user', 'list')).stdout).toContain('Иван "И"');
+  await leader.sql(`alter role "Иван ""И""" valid until '2020-01-01 00:00Z'`);
+  expect((await leader.ctl('user', 'list')).stdout).toContain('2020-01-01T00:00:00Z (expired)');
+  const setPassword = () => ctlWithInput(leader, 'new\n', 'user', 'password', ...create.slice(2));
+  expect(await setPassword()).toMatchObject({ code: 0, stderr: expect.stringContaining('VALID UNTIL') as string });
+  await leader.sql('alter role "Иван ""И""" nologin');
+  expect(await setPassword()).toMatchObject({ code: 1, stderr: expect.stringContaining('KN0736') as string });
 
   const explained = await inClusterDir('secrets', 'rotate', '--force');
   expect(explained).toMatchObject({ code: 1, stderr: expect.stringContaining('KN0752') as string });

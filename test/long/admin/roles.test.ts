@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import type { RunSql } from '../../../src/features/admin/roles/catalog.ts';
+import { loginWarnings, restrictionColumns } from '../../../src/features/admin/cli/users/restrictions.ts';
 import { type AccessChange, listUsers, planChange, runSteps } from '../../../src/features/admin/roles/change.ts';
 import type { Access } from '../../../src/features/admin/roles/plan-user.ts';
 import { scramVerifier } from '../../../src/postgres/access/sql/password-verifier.ts';
@@ -155,6 +156,38 @@ describe.each([13, 15, 18])('PostgreSQL %i', (version) => {
           await expect.poll(sessions, { timeout: 10_000 }).toEqual([{ usename: 'stays' }]);
         }),
       );
+    });
+
+    test('limits and settings are listed without secrets, and the advice lets the user log in again', async () => {
+      const name = 'Shut "out"';
+      const alter = (clause: string) => asSuperuser(`alter role "Shut ""out""" ${clause}`);
+      const listed = async () => (await listUsers(sql)).filter((each) => each.name === name);
+      await apply({ kind: 'create-user', name, verifier: scramVerifier(PASSWORD) });
+      expect(restrictionColumns(await listed())).toEqual([]);
+      await alter("valid until '2999-01-01 00:00Z' connection limit 5");
+      expect(await listed()).toMatchObject([{ expiry: { hasPassed: false }, connectionLimit: 5 }]);
+      expect((await listed()).flatMap(loginWarnings)).toEqual([]);
+
+      await alter("valid until '2020-01-01 02:00+02' connection limit 0");
+      await alter('in database postgres set search_path = reporting, "a=b"');
+      for (const setting of ['pgrst.jwt_secret', 'app.token_v2', 'app.signing_key', 'app.key'])
+        await alter(`set ${setting} = 'hunter2'`);
+      await alter("set app.url = 'postgres://u:hunter2@h/d'");
+      const [shutOut] = await listed();
+      expect(shutOut?.expiry).toEqual({ at: '2020-01-01T00:00:00Z', hasPassed: true });
+      expect(shutOut?.settings).toHaveLength(6);
+      expect(shutOut?.settings).toContainEqual({
+        name: 'search_path',
+        value: 'reporting, "a=b"',
+        database: 'postgres',
+      });
+      expect(JSON.stringify(shutOut)).not.toContain('hunter2');
+
+      expect(await isAllowed(name, 'postgres', 'select 1')).toBe(false);
+      const advice = (await listed()).flatMap(loginWarnings).filter((line) => line.endsWith(';'));
+      for (const statement of advice) await asSuperuser(statement);
+      expect(await isAllowed(name, 'postgres', 'select 1')).toBe(true);
+      expect(restrictionColumns(await listed()).map((column) => column.name)).toEqual(['settings']);
     });
 
     test('a role with other rights is refused', async () => {

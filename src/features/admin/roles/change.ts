@@ -15,6 +15,7 @@ import { planDrop } from './plan-drop.ts';
 import { planOwner } from './plan-owner.ts';
 import { grantsOf, otherMemberships, planPassword, planUser, type UserSpec } from './plan-user.ts';
 import { saltOf } from '../../../postgres/access/sql/password-verifier.ts';
+import { readRestrictions } from './restrictions.ts';
 import { type SqlStep, withWarnings } from './steps.ts';
 
 export type AccessChange =
@@ -38,7 +39,8 @@ export const QUIET = [
 
 /** Every role except the three roles of each database. */
 export async function listUsers(sql: RunSql): Promise<readonly UserInfo[]> {
-  return usersOf(await readCatalog(sql));
+  const restrictions = await readRestrictions(sql);
+  return usersOf(await readCatalog(sql)).map((user) => ({ ...user, ...restrictions.get(user.name) }));
 }
 
 export function usersOf(catalog: Catalog): readonly UserInfo[] {

@@ -63,7 +63,7 @@ const access = subcommand('access <name>', {
 }).run(async ({ name, ...flags }, session) => (await import('./users.ts')).setAccess(name, flags, session));
 
 const list = subcommand('list', {
-  summary: 'List users and their rights',
+  summary: 'List users with their rights, limits and settings',
   examples: [''],
   placement: 'reads',
   options: { ...CLUSTER, ...FORMAT, ...JSON_ROWS },

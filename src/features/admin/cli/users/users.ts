@@ -2,6 +2,7 @@
 import { secretFromText } from '../../../../config/sources/secret-files.ts';
 import { oneLine } from '../../../../core/basics/one-line.ts';
 import type { Member } from '../../../../core/model/cluster.ts';
+import { identifier } from '../../../../core/model/sql-quote.ts';
 import { namedCluster, readExisting } from '../../../../client/read-cluster.ts';
 import { type Cell, cell, printedRows } from '../../../../ctl/output/print-rows.ts';
 import type { Session } from '../../../../ctl/session.ts';
@@ -24,6 +25,7 @@ import {
 } from '../admin-client.ts';
 import { confirmPlan } from '../../../../ctl/confirm-plan.ts';
 import type { UserFlags, PasswordFlags, CreateFlags, AccessFlags, ListFlags } from './command.ts';
+import { loginWarnings, restrictionColumns } from './restrictions.ts';
 import { CTL_ERRORS } from '../../../../errors/ctl.ts';
 
 export async function createDatabase(name: string, flags: UserFlags, session: Session): Promise<number> {
@@ -76,31 +78,41 @@ export async function setPassword(name: string, flags: PasswordFlags, session: S
   const leader = await findLeader(flags, session);
   const existing = await findUser(name, leader, session);
   if (existing === undefined) throw new Refusal(ADMIN_ERRORS.noUser({ name: oneLine(name) }));
+  if (!existing.attributes.includes('LOGIN'))
+    throw new Refusal(ADMIN_ERRORS.noLogin({ name: oneLine(name), role: oneLine(identifier(name)) }));
   const channel = await secretChannel(leader, 'password', session);
   const password = await readPassword(name, flags, session);
   // The stored salt shows whether the password is the same. A new password gets a new salt.
   const change = { kind: 'set-password', name, verifier: scramVerifier(password, existing.salt) } as const;
   const { plan } = await channel(ADMIN_API.access, { change });
-  return run(plan.length === 0 ? change : { ...change, verifier: scramVerifier(password) }, channel, flags, session);
+  const code = await run(
+    plan.length === 0 ? change : { ...change, verifier: scramVerifier(password) },
+    channel,
+    flags,
+    session,
+  );
+  for (const line of loginWarnings(existing)) session.terminal.talk(line);
+  return code;
 }
 
 export async function listUsers(flags: ListFlags, session: Session): Promise<number> {
   const users = await getAdmin(session, await findLeader(flags, session), ADMIN_API.users);
   const list = (texts: readonly string[], data: unknown = texts): Cell => ({ ...cell(texts.join(', ')), data });
-  const rows = users.map(({ name, attributes, grants, memberOf, password }) => [
-    cell(name),
-    list(attributes),
+  const extra = restrictionColumns(users);
+  const rows = users.map((user) => [
+    cell(user.name),
+    list(user.attributes),
     list(
-      grants.map(({ database, access }) => `${database}: ${access}`),
-      grants,
+      user.grants.map(({ database, access }) => `${database}: ${access}`),
+      user.grants,
     ),
-    list(memberOf),
-    cell(password),
+    list(user.memberOf),
+    cell(user.password),
+    ...extra.map(({ cellOf }) => cellOf(user)),
   ]);
-  const columns = ['User', 'Attributes', 'Access', 'Member of', 'Password'].map((title) => ({ title }));
-  session.terminal.out(
-    printedRows(flags.format, { columns, names: ['user', 'attributes', 'access', 'member_of', 'password'], rows }),
-  );
+  const titles = ['User', 'Attributes', 'Access', 'Member of', 'Password', ...extra.map(({ title }) => title)];
+  const names = ['user', 'attributes', 'access', 'member_of', 'password', ...extra.map(({ name }) => name)];
+  session.terminal.out(printedRows(flags.format, { columns: titles.map((title) => ({ title })), names, rows }));
   return 0;
 }
 
