@@ -11,7 +11,7 @@ const DAY_MS = 86_400_000;
 const QUEUED = { c: STAGE.queued };
 const FAILURE: Attempt = { isDelivered: false, error: 'HTTP 500' };
 
-function setUp(incidents: readonly Incident[], position = 0) {
+function setUp(incidents: readonly Incident[], position = 0, type: 'webhook' | 'smtp' = 'webhook') {
   const world = {
     nowMs: 0,
     ledger: ledger({ incidents }),
@@ -24,7 +24,7 @@ function setUp(incidents: readonly Incident[], position = 0) {
     {
       id: 'c',
       name: 'hook',
-      type: 'webhook',
+      type,
       target: '',
       minSeverity: 'info',
       send(notification) {
@@ -93,6 +93,17 @@ test.each([
   expect(world.attempts).toEqual(['0 i1 firing']);
   await run(1);
   expect(world.attempts).toContain(`${second} i2 firing`);
+});
+
+test('a new mail does not repeat an alert that may have arrived, but their copies are one mail', async () => {
+  const { world, run } = setUp([incident({ stages: QUEUED })], 0, 'smtp');
+  world.reply = () => Promise.resolve({ ...FAILURE, mayHaveArrived: true });
+  await run(5);
+  const added = incident({ id: 'i2', alert: 'disk_full', stages: QUEUED });
+  world.ledger = ledger({ incidents: [...world.ledger.incidents, added] });
+  await run(170);
+  expect(world.attempts).toEqual(['0 i1 firing', '5 i2 firing', '60 i1 firing']);
+  expect(world.sent.map((each) => textOf(each).includes('disk_full'))).toEqual([false, true, true]);
 });
 
 test('a long Retry-After counts as a failing channel, and a successful test ends the wait', async () => {

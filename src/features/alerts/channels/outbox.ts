@@ -201,7 +201,11 @@ export class Outbox {
 
   #messagesFor(items: readonly Item[]): readonly Message[] {
     if (!isForPeople(this.channel)) return items;
-    const digests = digestsOf(this.#parts.ledger(), this.channel.id, items.flatMap(newsOf));
+    // A new alert is sent on its own. Otherwise it would bring an early copy of the alerts that may have arrived.
+    const isCopy = (item: Item): boolean => this.#entryOf(item).copies > 0;
+    const digests = [items.filter((item) => !isCopy(item)), items.filter(isCopy)].flatMap((group) =>
+      digestsOf(this.#parts.ledger(), this.channel.id, group.flatMap(newsOf)),
+    );
     const messages = [...digests, ...items.filter(({ status }) => status === 'reminder')];
     return messages.toSorted((a, b) => Number(canWait(a)) - Number(canWait(b)));
   }
