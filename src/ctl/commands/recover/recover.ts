@@ -99,7 +99,7 @@ function bringBackText(cluster: string, candidate: string, unseen: readonly stri
   return [
     `Bring back ${names}, which may have the data that ${candidate} has lost. Start the machine and its agent, and run this command again.`,
     `Only if ${names} ${unseen.length === 1 ? 'is' : 'are'} gone for good, promote ${candidate} with "${failoverCommand(cluster, candidate)}".`,
-    `After that, the data on ${names} would be overwritten with that of ${candidate} as soon as it returns.`,
+    `If ${names} returned after that, the data there would be overwritten with the data of ${candidate}.`,
   ].join('\n');
 }
 
