@@ -1,6 +1,6 @@
 import { refusesLogins } from './database/disk.ts';
 import type { WalEnd } from './database/wal.ts';
-import type { PgHost, PgServer, PgWorld } from './database/world.ts';
+import type { CancelWait, PgHost, PgServer, PgWorld } from './database/world.ts';
 
 const ANSWER_MS_MAX = 2500;
 /** A client that found no primary retries after this delay. */
@@ -11,6 +11,8 @@ export interface ClientBehavior {
   readonly thinkMs: number;
   /** True: connects to the leader named in etcd. False: stays with one server for as long as it responds. */
   readonly readsTopology: boolean;
+  /** It sends a cancel request when it gives up on a commit. */
+  readonly cancelsWaits: boolean;
 }
 
 /** Sends one commit after another to any server that accepts writes, and records which were acknowledged. */
@@ -23,6 +25,7 @@ export class Client {
   private at: PgHost | undefined;
   private session: PgServer | undefined;
   private request = 0;
+  private cancel: CancelWait | undefined;
 
   constructor(world: PgWorld, behavior: ClientBehavior, leader: () => string | undefined) {
     this.world = world;
@@ -43,10 +46,13 @@ export class Client {
       return;
     }
     const request = ++this.request;
+    this.cancel = undefined;
     const { agenda, network } = this.world;
     agenda.after(ANSWER_MS_MAX, () => {
       if (request !== this.request) return;
       this.unknownCount += 1;
+      if (this.behavior.cancelsWaits && this.cancel !== undefined)
+        network.send(this.behavior.name, host.name, this.cancel);
       this.fail(0);
     });
     network.send(this.behavior.name, host.name, () => this.arrive(host, request));
@@ -71,7 +77,7 @@ export class Client {
   private commit(server: PgServer, request: number): void {
     const { network, chance } = this.world;
     const { host } = server;
-    server.commit(
+    this.cancel = server.commit(
       chance.integer(60, 300),
       (at) => network.send(host.name, this.behavior.name, () => this.done(request, at)),
       () => this.refused(host, request),

@@ -60,6 +60,8 @@ export type ElectionRace =
   | 'maintenance-after-silence'
   | 'replicas-lag';
 
+export type DivergedMember = 'former-primary' | 'voter';
+
 export type DamageKind = 'backend' | 'postmaster' | 'outage' | 'standby' | 'promotion' | 'unchecked';
 
 export type PrimaryCrash =
@@ -201,6 +203,8 @@ export interface Options {
   readonly incident?: Required<Incident>;
   /** Happens once. */
   readonly electionRace?: ElectionRace;
+  /** Happens once. */
+  readonly divergedMember?: DivergedMember;
 
   /** A scenario happens once, and is checked by invariant A9. Random damage comes and goes throughout the run. */
   readonly pageDamage?: PageDamage;
@@ -208,6 +212,10 @@ export interface Options {
   readonly disksLostEveryMs?: number;
   /** The occasions on which WAL is damaged. Absent: never. */
   readonly walDamage?: readonly DamageKind[];
+  /** Mean time between mistakes in a configuration file that void every reload. Absent: none. */
+  readonly configMistakesEveryMs?: number;
+  /** Clients send a cancel request when a commit takes too long. */
+  readonly cancelsWaits?: true;
   /** Mean time between restores. Absent: none. */
   readonly restoresEveryMs?: number;
   /** Mean time between the steps of a restore. */

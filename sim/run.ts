@@ -2,9 +2,11 @@ import { Convergence } from './check/convergence.ts';
 import { reportOf, type Violation } from './check/violation.ts';
 import { watchHangs } from './check/hang-watch.ts';
 import { Cluster } from './cluster/cluster.ts';
+import { configMistakes } from './fault/config-mistakes.ts';
 import { shareFault } from './fault/shared-faults.ts';
 import { primaryCrashes } from './fault/primary-crashes.ts';
 import { grayLinks } from './fault/gray-links.ts';
+import { divergeMember } from './fault/diverged-members.ts';
 import { Injector } from './fault/injector.ts';
 import { lostDisks } from './fault/lost-disks.ts';
 import { raceElection } from './fault/election-races.ts';
@@ -56,6 +58,7 @@ export interface RunResult {
   readonly lostAsynchronously: number;
   readonly excusedAfterThaw: number;
   readonly leftAlone: number;
+  readonly acknowledgedByCancel: number;
   readonly disturbances: number;
   /** Writes to etcd whose outcome the caller never learned. */
   readonly unknownOutcomes: number;
@@ -141,12 +144,14 @@ async function injectAndRepair(
   const working = plannedWork(cluster, new Chance(options.seed ^ 0x243185be));
   const pageDamage = damagedPages(cluster, new Chance(options.seed ^ 0x550c7dc3));
   const restoring = restores(cluster, new Chance(options.seed ^ 0x71374491));
+  const mistakes = configMistakes(cluster, new Chance(options.seed ^ 0x4a7484aa));
   const siteFaults = options.sites && new SiteFaults(cluster, new Chance(options.seed ^ 0x923f82a4), options.sites);
   if (options.leaderHangsMsMax !== undefined) watchHangs(cluster, options.leaderHangsMsMax);
   changeLibrary(cluster);
   shareFault(cluster);
   arrangeMishap(cluster);
   raceElection(cluster);
+  divergeMember(cluster);
   await advance(cluster, Math.min(options.faultyMs, request.faultyMsMax ?? Infinity), events);
   for (const faults of [
     rare,
@@ -163,7 +168,7 @@ async function injectAndRepair(
     siteFaults,
   ])
     faults?.end();
-  for (const faults of [gray, pageDamage, pausing]) faults.end();
+  for (const faults of [gray, pageDamage, pausing, mistakes]) faults.end();
   injector.heal();
   const healedAtMs = cluster.agenda.nowMs;
   await untilHealthy(cluster, healedAtMs + options.healingMs, events);
@@ -178,7 +183,26 @@ function optionsFor({ seed, isSoak, mutant }: RunRequest): Options {
   const placed = withGrayLinks(seed >= FIRST_SEED_WITH_SITES ? withSites(chosen) : chosen);
   // One seed of nineteen has damaged WAL instead of the other faults.
   if (seed % 19 === 12) return withDefaultLease(withDamagedWal(chosen));
-  return withDefaultLease(withLostDisks(withRestarts(withUpgrades(withPauses(withRestores(placed))))));
+  const varied = withStrictPair(withSlowArchive(withHumanErrors(placed)));
+  return withDefaultLease(withLostDisks(withRestarts(withUpgrades(withPauses(withRestores(varied))))));
+}
+
+/** In half of the seeds with an archive, a restarted standby spends a long time in its `restore_command`. */
+function withSlowArchive(options: Options): Options {
+  return options.seed % 4 === 2 ? { ...options, behavior: { ...options.behavior, replayMsMax: 40_000 } } : options;
+}
+
+/** In one seed of twenty, without sites. Members are often cut off, and a new primary goes on listing its predecessor. */
+function withStrictPair(options: Options): Options {
+  if (options.seed % 20 !== 14 || options.sites !== undefined) return options;
+  const faults = new Map(options.faults).set('isolation', 8);
+  return { ...options, faults, memberCount: 2, isSynchronous: true, isStrict: true };
+}
+
+/** One seed of six has mistakes in configuration files, and another one has clients with a query timeout. */
+function withHumanErrors(options: Options): Options {
+  if (options.seed % 6 === 2) return { ...options, cancelsWaits: true };
+  return options.seed % 6 === 3 ? { ...options, configMistakesEveryMs: 2 * options.faultEveryMs } : options;
 }
 
 /** In three seeds of five. In one of those, etcd has slow elections and grants longer leases than requested. One seed of twenty tolerates pauses. */

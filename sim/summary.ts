@@ -15,6 +15,7 @@ export interface Summary {
       | 'lostAsynchronously'
       | 'excusedAfterThaw'
       | 'leftAlone'
+      | 'acknowledgedByCancel'
       | 'healedInMs'
       | 'simulatedMs',
       number
@@ -54,6 +55,7 @@ export function summarize(results: readonly RunResult[]): Summary {
       lostAsynchronously: mean((each) => each.lostAsynchronously),
       excusedAfterThaw: mean((each) => each.excusedAfterThaw),
       leftAlone: mean((each) => each.leftAlone),
+      acknowledgedByCancel: mean((each) => each.acknowledgedByCancel),
       healedInMs: mean((each) => each.healedInMs),
       simulatedMs: mean((each) => each.simulatedMs),
     },

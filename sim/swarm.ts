@@ -43,6 +43,7 @@ export function optionsOf(seed: number): Options {
       hookFailureRate: chance.oneOf(0, 0.1, 0.4),
       walsenderReadMsMax: new Chance(seed ^ 0x1b873593).oneOf(8, 8, 300, 4000),
       spreadCheckpoints: spreadCheckpoints(new Chance(seed ^ 0x3c6ef372)),
+      ...granularity(new Chance(seed ^ 0x2de92c6f)),
       marksWork: true,
       hasArchive: (seed & 1) === 0,
     },
@@ -61,6 +62,11 @@ export function optionsOf(seed: number): Options {
     isStrict: chance.happens(0.2),
     maximumLagOnSyncnodeBytes: chance.oneOf(-1, -1, -1, 4096),
   };
+}
+
+/** Simulated clients write little, so small segments stand for a cluster that writes more. */
+function granularity(chance: Chance): Pick<Options['behavior'], 'segmentBytes' | 'controlLagBytes'> {
+  return { segmentBytes: chance.oneOf(4096, 2 ** 24, 2 ** 24), controlLagBytes: chance.oneOf(0, 2000, 100_000) };
 }
 
 function spreadCheckpoints(chance: Chance): SpreadCheckpoints | undefined {

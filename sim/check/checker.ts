@@ -47,6 +47,8 @@ export interface Tally {
   excusedAfterThaw: number;
   /** Writes of a primary whose agent and guard were both stopped. */
   leftAlone: number;
+  /** Commits that reported success after a cancel request. PostgreSQL allows that, so I1 and I2 do not cover them. */
+  acknowledgedByCancel: number;
   /** Disturbances that the primary had to survive (A3). */
   disturbances: number;
 }
@@ -60,6 +62,7 @@ export class Checker implements Witness {
     lostAsynchronously: 0,
     excusedAfterThaw: 0,
     leftAlone: 0,
+    acknowledgedByCancel: 0,
     disturbances: 0,
   };
   private readonly agenda: Agenda;
@@ -221,6 +224,10 @@ export class Checker implements Witness {
     this.tally.acknowledged += 1;
     // A standby confirms garbage before it finds that it cannot replay it. No protocol protects such a commit.
     if (!this.isGarbageConfirmed(host)) this.checkAcknowledged(host, at, acceptedAtMs);
+  }
+
+  acknowledgedByCancel(): void {
+    this.tally.acknowledgedByCancel += 1;
   }
 
   private checkAcknowledged(host: PgHost, at: WalEnd, acceptedAtMs: number): void {

@@ -123,7 +123,7 @@ export class Cluster implements ClusterContext {
       (name, at) =>
         new Client(
           this.world,
-          { name, thinkMs: options.thinkMs, readsTopology: at % 2 === 0 },
+          { name, thinkMs: options.thinkMs, readsTopology: at % 2 === 0, cancelsWaits: options.cancelsWaits === true },
           () => this.leader()?.name,
         ),
     );

@@ -77,7 +77,7 @@ export class SimPostgres implements Postgres {
       if (isStalled(this.host.disk) || writeRefusal(this.host.disk) !== undefined)
         return failed('the configuration cannot be written');
       files.settings = settings;
-      this.host.server?.process.run(() => this.host.server?.reload(settings));
+      this.host.server?.process.run(() => this.host.server?.reload());
       this.world.trace.note(this.host.name, () => `synchronous_standby_names := '${settings.syncNames ?? ''}'`);
       return DONE;
     });

@@ -10,6 +10,8 @@ const CHECKS = 3;
 /** The first batches of WAL on a connection count as small, so a standby can start streaming on a link that drops large packets. */
 const SMALL_BATCHES = 50;
 
+export const FORKED_OFF = 'new timeline forked off before current recovery point';
+
 /**
  * A replication connection: WAL in one direction and acknowledgements in the other. Each end stays open until it learns
  * that the other end has closed, or times out.
@@ -92,7 +94,7 @@ export class Connection implements WalSender {
       return;
     }
     if (!contains(snapshot, this.receiver.reached())) {
-      if (!contains(this.receiver.reached(), snapshot)) this.receiver.end('the upstream WAL has diverged');
+      if (!contains(this.receiver.reached(), snapshot)) this.receiver.end(FORKED_OFF);
       return;
     }
     this.receiver.receive(snapshot);
@@ -113,7 +115,9 @@ export class Connection implements WalSender {
   private acknowledged(flushedLsn: number): void {
     if (!this.isSenderOpen) return;
     this.flushedLsn = Math.max(this.flushedLsn, flushedLsn);
-    if (this.state === 'catchup' && flushedLsn >= this.sender.log().lsn) {
+    // For a receiver that has diverged, the upstream has nothing to send beyond the fork.
+    const log = this.sender.log();
+    if (this.state === 'catchup' && (flushedLsn >= log.lsn || !contains(log, this.receiver.reached()))) {
       this.state = 'streaming';
       this.sender.caughtUp();
     }

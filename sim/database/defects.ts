@@ -6,7 +6,7 @@ import type { PgHost, PgServer, Witness } from './world.ts';
 const FAILED_START_MS = 50;
 
 export function failsToStart({ disk }: PgHost): boolean {
-  return disk.defects.has('start-fails') || disk.files?.isIncomplete === true;
+  return disk.defects.has('start-fails') || disk.hasConfigMistake === true || disk.files?.isIncomplete === true;
 }
 
 export async function failStart(run: JobRun): Promise<JobOutcome> {

@@ -90,6 +90,8 @@ export interface Disk {
   waiting: (() => void)[];
   /** An agent has recorded maintenance mode on this disk. */
   pauseNoted: boolean;
+  /** A configuration file has a mistake that voids every reload and prevents a start. */
+  hasConfigMistake?: boolean;
   /** A bootstrap leaves its server running. */
   hasPostBootstrap?: boolean;
   /** The server that was running before the cluster had a leader. */

@@ -14,6 +14,7 @@ import { isStalled } from './disk-fault.ts';
 import { failed, type JobRun } from './job-run.ts';
 import { DONE, type JobOf, type JobPlace } from './job-place.ts';
 import { clone, reach, recordDivergence, rewind, setAside } from './repair-jobs.ts';
+import { isSameTarget } from './receiver.ts';
 import { Server } from './server.ts';
 import { copyOf } from './slots.ts';
 import { forksOf, normalized, type WalEnd } from './wal.ts';
@@ -84,27 +85,25 @@ async function start(request: StartRequest, run: JobRun, place: JobPlace): Promi
   return server.process.alive ? DONE : failed('the server ended while it started');
 }
 
+/** After a void reload, the job waits until its deadline. */
 async function follow(job: JobOf<'follow'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
   const { files } = place.host.disk;
   const { server } = place.host;
   if (files === undefined || server?.role !== 'standby') return failed('no running standby');
   files.follow = job.follow;
   files.settings = job.settings;
-  server.reload(job.settings);
+  server.reload();
   if (!(await run.pass(place.world.chance.between(5, 40)))) return run.end();
-  server.process.run(() => server.turnTo(job.follow));
+  if (!(await run.until(() => isSameTarget(server.follow, job.follow) || !server.process.alive))) return run.end();
+  if (job.unblocksReplay === true) server.process.run(() => server.unblockReplay());
   return DONE;
 }
 
-async function cutOff(job: JobOf<'cutOff'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
-  const { files } = place.host.disk;
+async function cutOff({ settings }: JobOf<'cutOff'>, run: JobRun, place: JobPlace): Promise<JobOutcome> {
   const { server } = place.host;
-  if (files === undefined || server?.role !== 'standby') return failed('no running standby');
-  files.follow = undefined;
-  files.settings = job.settings;
-  server.reload(job.settings);
-  if (!(await run.pass(place.world.chance.between(5, 40)))) return run.end();
-  server.process.run(() => server.turnTo(undefined));
+  const cleared = await follow({ kind: 'follow', follow: undefined, settings }, run, place);
+  if (cleared.kind === 'failed' || server === undefined) return cleared;
+  server.process.run(() => server.endReceiver('terminated'));
   if (!(await run.until(() => server.receiver === undefined))) return run.end();
   return DONE;
 }
@@ -120,7 +119,7 @@ async function promote(job: JobOf<'promote'>, run: JobRun, place: JobPlace): Pro
   const { server } = host;
   if (server?.role !== 'standby' || server.phase !== 'up') return failed('no running standby');
   server.files.settings = job.settings;
-  server.reload(job.settings);
+  server.reload();
   if (!(await run.pass(world.chance.between(5, world.behavior.promoteMsMax)))) return run.end();
   // synchronous_standby_names must be in effect before the first commit, and that depends on the checkpointer (F3, F14).
   // A frozen server has not reloaded, and its proof is for the previous value.

@@ -119,7 +119,7 @@ function primaryOf(server: PgServer): PrimaryStatus {
     senders: sendersOf(server),
     slots: slotsOf(server),
     sync: {
-      names: server.sync.text,
+      names: server.shownSyncNames(),
       synchronousCommit: 'on',
       checkpointerAgrees: server.sync.isProven(),
     },

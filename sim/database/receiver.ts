@@ -1,14 +1,20 @@
 import type { FollowTarget } from '../../src/core/model/job.ts';
-import { Connection } from './connection.ts';
+import { Connection, FORKED_OFF } from './connection.ts';
 import { slotError } from './slots.ts';
 import { refusesLogins } from './disk.ts';
 import { writeRefusal } from './disk-fault.ts';
-import { contains, type WalEnd } from './wal.ts';
+import { contains, forksOf, positionOf, type WalEnd } from './wal.ts';
 import type { PgServer, WalReceiver } from './world.ts';
 
 /** Connection timeout of the WAL receiver. */
 const CONNECT_MS_MAX = 8000;
 const RESEND_MS = 400;
+
+const AHEAD = 'requested starting point is ahead of the WAL flush position of this server';
+
+export function isSameTarget(one: FollowTarget | undefined, other: FollowTarget | undefined): boolean {
+  return one?.upstream.host === other?.upstream.host && one?.slot === other?.slot;
+}
 
 /** A WAL receiver process. It connects, streams and exits. */
 export class Receiver implements WalReceiver {
@@ -110,9 +116,17 @@ export class Receiver implements WalReceiver {
       const isGone = this.reached().lsn < upstream.files.walFrom;
       return isGone ? 'requested WAL segment has already been removed' : undefined;
     }
-    if (contains(this.reached(), upstream.log()))
-      return 'requested starting point is ahead of the WAL flush position of this server';
-    return 'new timeline forked off before current recovery point';
+    if (this.isRequestValid(upstream.log())) return undefined;
+    return contains(this.reached(), upstream.log()) ? AHEAD : FORKED_OFF;
+  }
+
+  /** The upstream checks only the timeline and the start of the segment, so it can admit a receiver that is ahead or has diverged. */
+  private isRequestValid(offered: WalEnd): boolean {
+    const { timeline } = positionOf(this.reached());
+    const { lsn } = this.reached();
+    const start = lsn - (lsn % this.server.world.behavior.segmentBytes);
+    if (timeline === offered.branch.timeline) return start <= offered.lsn;
+    return forksOf(offered).some((fork) => fork.timeline === timeline && start < fork.lsn);
   }
 
   private begin(connection: Connection): void {
@@ -125,7 +139,7 @@ export class Receiver implements WalReceiver {
     connection.isReceiverOpen = true;
     this.status = 'streaming';
     this.noteMessage();
-    this.server.streaming();
+    if (contains(connection.sender.log(), this.reached())) this.server.streaming();
     connection.sender.process.run(() => connection.greet());
   }
 

@@ -1,21 +1,27 @@
-import type { FollowTarget, ServerSettings } from '../../src/core/model/job.ts';
+import type { FollowTarget } from '../../src/core/model/job.ts';
 import type { PostmasterId } from '../../src/core/model/local-postgres.ts';
 import { Chance } from '../time/chance.ts';
 import { Process } from '../time/process.ts';
 import { crashRecoveryMs } from './crash-recovery.ts';
 import type { ClusterFiles } from './disk.ts';
 import { whenResponsive, writeRefusal } from './disk-fault.ts';
-import { Receiver } from './receiver.ts';
+import { isSameTarget, Receiver } from './receiver.ts';
+import { VoidReloads } from './reloads.ts';
 import { Checkpointer } from './checkpointer.ts';
 import type { Rejection } from './session-faults.ts';
 import { SyncWait } from './sync-wait.ts';
 import { contains, cutAt, type WalEnd, walEndToText } from './wal.ts';
-import type { PgHost, PgServer, PgWorld, WalReceiver, WalSender } from './world.ts';
+import type { CancelWait, PgHost, PgServer, PgWorld, WalReceiver, WalSender } from './world.ts';
 
 const CHECKPOINT_BYTES = 112;
 const SEGMENT_BYTES = 16 * 2 ** 20;
 /** Long enough for the last commits to reach the standbys. */
 const DRAIN_MS = 100;
+
+interface Session {
+  readonly acknowledge: (at: WalEnd) => void;
+  cancel?: CancelWait;
+}
 
 /** A running PostgreSQL, for the lifetime of its postmaster. */
 export class Server implements PgServer {
@@ -53,6 +59,7 @@ export class Server implements PgServer {
   hasLostDatabase = false;
   /** Replay is working through a backlog until `untilMs`. */
   private backlog: { readonly from: WalEnd; readonly sinceMs: number; readonly untilMs: number } | undefined;
+  private readonly reloads: VoidReloads;
   private replayedBefore: WalEnd;
   private receivedAtMs = 0;
   private changed: (what: string) => void = () => undefined;
@@ -73,6 +80,7 @@ export class Server implements PgServer {
       () => reading.between(1, world.behavior.walsenderReadMsMax),
     );
     this.sync.checkpointer = new Checkpointer(world.agenda, world.behavior.spreadCheckpoints);
+    this.reloads = new VoidReloads(host.disk);
     this.follow = files.standbySignal ? files.follow : undefined;
     this.startedAtMs = world.agenda.nowMs;
     this.replayedBefore = cutAt(
@@ -105,10 +113,17 @@ export class Server implements PgServer {
     return isBehind ? this.replayedBefore : this.files.log;
   }
 
-  /** Pauses replay for a while. WAL is still received. */
+  /** Blocks replay for a while. A running WAL receiver goes on, but none is started or stopped. */
   stallReplay(lengthMs: number): void {
     this.replayedBefore = this.replayed();
     this.replayStalledUntilMs = this.world.agenda.nowMs + lengthMs;
+    this.process.after(lengthMs, () => this.receive());
+  }
+
+  /** The sessions that block replay are terminated. */
+  unblockReplay(): void {
+    this.replayStalledUntilMs = 0;
+    this.receive();
   }
 
   /** Replay advances, but reaches the end of the WAL only after this time. Until then, no new WAL receiver starts. */
@@ -131,22 +146,24 @@ export class Server implements PgServer {
   }
 
   /** A client's commit: writes the WAL, waits for the standbys, then acknowledges. */
-  commit(bytes: number, acknowledge: (at: WalEnd) => void, refuse: (why: string) => void): void {
+  commit(bytes: number, acknowledge: (at: WalEnd) => void, refuse: (why: string) => void): CancelWait {
     if (this.phase !== 'up' || this.role !== 'primary') {
       refuse(this.phase === 'up' ? 'read-only' : 'not accepting connections');
-      return;
+      return () => undefined;
     }
     const { world } = this;
+    const session: Session = { acknowledge };
     this.process.after(world.behavior.commitMs * (0.5 + world.chance.next()), () => {
       if (this.phase !== 'up') return;
       const refusal = writeRefusal(this.host.disk);
-      if (refusal === undefined) whenResponsive(this.host.disk, () => this.flush(bytes, acknowledge));
+      if (refusal === undefined) whenResponsive(this.host.disk, () => this.flush(bytes, session));
       else refuse(refusal);
     });
+    return () => this.process.run(() => session.cancel?.());
   }
 
   /** The write of a killed backend may still reach the disk, but the client gets no acknowledgement. */
-  private flush(bytes: number, acknowledge: (at: WalEnd) => void): void {
+  private flush(bytes: number, session: Session): void {
     const { world } = this;
     if (!this.process.alive) {
       if (this.host.server === this && world.chance.happens(0.5)) this.append(bytes);
@@ -157,24 +174,32 @@ export class Server implements PgServer {
       const at = this.append(bytes);
       const acceptedAtMs = world.agenda.nowMs;
       world.witness.accepted(this.host, at);
-      this.sync.wait(at.lsn, () => {
+      const endWait = this.sync.wait(at.lsn, () => {
         world.witness.acknowledged(this.host, at, acceptedAtMs);
-        acknowledge(at);
+        session.acknowledge(at);
       });
+      session.cancel = () => {
+        if (!endWait()) return;
+        world.witness.acknowledgedByCancel();
+        session.acknowledge(at);
+      };
     });
   }
 
-  reload(settings: ServerSettings): void {
+  /** The reload signal. The server reads its files as they are when it handles the signal. */
+  reload(): void {
     this.process.after(this.world.chance.between(0.5, 4), () => {
+      if (!this.reloads.signal()) return;
+      const { settings, follow } = this.host.disk.files ?? this.files;
       if ((settings.syncNames ?? '') !== this.sync.text) this.sync.reload(settings.syncNames);
+      if (this.role !== 'standby' || isSameTarget(follow, this.follow)) return;
+      this.follow = follow;
+      this.receive();
     });
   }
 
-  /** Changes the upstream immediately and stops the current WAL receiver. */
-  turnTo(follow: FollowTarget | undefined): void {
-    this.follow = follow;
-    this.endReceiver('upstream changed');
-    this.receive();
+  shownSyncNames(): string {
+    return this.reloads.shownNames(this.sync.text);
   }
 
   endReceiver(why: string): void {
@@ -193,7 +218,7 @@ export class Server implements PgServer {
   }
 
   streaming(): void {
-    const upstream = this.world.hosts.get(this.follow?.upstream.host ?? '')?.server;
+    const upstream = this.upstream();
     this.catchUpLsn ??= upstream?.log().lsn;
     if (upstream?.role === 'primary') this.world.witness.rejoins(this.host);
     this.world.trace.note(
@@ -206,7 +231,7 @@ export class Server implements PgServer {
   received(snapshot: WalEnd): void {
     this.replayedBefore = this.replayed();
     this.receivedAtMs = this.world.agenda.nowMs;
-    const garbage = this.world.hosts.get(this.follow?.upstream.host ?? '')?.server?.garblesFrom;
+    const garbage = this.upstream()?.garblesFrom;
     if (garbage !== undefined && this.files.log.lsn <= garbage.lsn && snapshot.lsn > garbage.lsn)
       this.meetGarbage(garbage);
     this.files.log = snapshot;
@@ -308,7 +333,7 @@ export class Server implements PgServer {
   /** Sends SIGKILL to every process. Nothing runs after that, but a process blocked on a stalled disk exits only later. */
   kill(): void {
     if (!this.process.alive) return;
-    if (this.role === 'standby') this.files.minRecoveryEnd = this.replayed();
+    if (this.role === 'standby') this.files.minRecoveryEnd = this.recordedReplay();
     this.process.kill();
     this.sync.cancel();
     this.receiver?.end('killed');
@@ -318,6 +343,14 @@ export class Server implements PgServer {
       if (this.host.orphans === this) this.host.orphans = undefined;
       this.changed('postmaster gone');
     });
+  }
+
+  /** A standby updates pg_control when it writes a page, and at a shutdown. */
+  private recordedReplay(): WalEnd {
+    const { control, minRecoveryEnd } = this.files;
+    const replayed = this.replayed();
+    if (control === 'shut down in recovery') return replayed;
+    return cutAt(replayed, Math.max(minRecoveryEnd.lsn, replayed.lsn - this.world.behavior.controlLagBytes));
   }
 
   private start(): void {
@@ -370,17 +403,23 @@ export class Server implements PgServer {
 
   /** Restores from the archive the WAL that the upstream has removed. */
   private restoreFromArchive(): void {
-    const upstream = this.world.hosts.get(this.follow?.upstream.host ?? '')?.server;
+    const upstream = this.upstream();
     if (!this.world.behavior.hasArchive || upstream === undefined || this.role !== 'standby') return;
     const archived = cutAt(upstream.log(), upstream.files.walFrom);
     if (contains(archived, this.files.log)) this.received(archived);
   }
 
-  /** Starts a WAL receiver if one is needed. */
+  private upstream(): PgServer | undefined {
+    return this.world.hosts.get((this.receiver?.target ?? this.follow)?.upstream.host ?? '')?.server;
+  }
+
+  /** Stops a WAL receiver with an outdated upstream, and starts one if it is needed. Both happen only when replay runs out of WAL. */
   private receive(): void {
-    const isDue = this.role === 'standby' && this.phase === 'up' && this.replayedAll && this.receiver === undefined;
-    const isAtEnd = this.backlog === undefined && this.files.garbledFrom === undefined;
-    if (isDue && isAtEnd && this.follow !== undefined) this.receiver = new Receiver(this, this.follow);
+    const isBlocked = this.world.agenda.nowMs < this.replayStalledUntilMs && this.replayed().lsn < this.files.log.lsn;
+    if (this.role !== 'standby' || this.phase !== 'up' || !this.replayedAll || this.hasBacklog || isBlocked) return;
+    if (!isSameTarget(this.receiver?.target, this.follow)) this.endReceiver('upstream changed');
+    if (this.receiver === undefined && this.files.garbledFrom === undefined && this.follow !== undefined)
+      this.receiver = new Receiver(this, this.follow);
   }
 
   private append(bytes: number): WalEnd {

@@ -35,15 +35,15 @@ export function priorityOf(names: SyncNames | undefined, name: string): number {
   return (names?.names.findIndex((each) => each === '*' || each === name.toLowerCase()) ?? -1) + 1;
 }
 
-/** Whether enough of the standbys that stream have flushed up to `lsn`. */
-export function isSatisfied(
+/** The position that enough of the streaming standbys have flushed, or 0 if there are too few. */
+export function confirmedBy(
   names: SyncNames,
   streaming: readonly { readonly name: string; readonly flushedLsn: number }[],
-  lsn: number,
-): boolean {
+): number {
   const listed = streaming.filter((each) => priorityOf(names, each.name) > 0);
-  if (listed.length < names.count) return false;
-  if (names.method === 'any') return listed.filter((each) => each.flushedLsn >= lsn).length >= names.count;
-  const ordered = listed.toSorted((a, b) => priorityOf(names, a.name) - priorityOf(names, b.name));
-  return ordered.slice(0, names.count).every((each) => each.flushedLsn >= lsn);
+  if (listed.length < names.count) return 0;
+  listed.sort((a, b) =>
+    names.method === 'any' ? b.flushedLsn - a.flushedLsn : priorityOf(names, a.name) - priorityOf(names, b.name),
+  );
+  return Math.min(...listed.slice(0, names.count).map((each) => each.flushedLsn));
 }

@@ -1,6 +1,6 @@
 import type { Process } from '../time/process.ts';
 import { Checkpointer } from './checkpointer.ts';
-import { isSatisfied, priorityOf, type SyncNames, syncNamesFromText } from './sync-names.ts';
+import { confirmedBy, priorityOf, type SyncNames, syncNamesFromText } from './sync-names.ts';
 
 interface Waiter {
   readonly lsn: number;
@@ -29,6 +29,8 @@ export class SyncWait {
   names: SyncNames | undefined;
   text: string;
   checkpointer: Checkpointer;
+  /** The highest position that standbys have confirmed since the start. No commit below it waits, whoever is listed now. */
+  confirmedLsn = 0;
   private isWaiting: boolean;
   private readonly process: Process;
   private readonly senders: () => readonly Walsender[];
@@ -72,9 +74,16 @@ export class SyncWait {
     return isSeen || this.isInherited;
   }
 
-  wait(lsn: number, acknowledge: () => void): void {
-    if (!this.isWaiting) acknowledge();
-    else this.waiters.push({ lsn, acknowledge });
+  /** Returns a function that ends the wait without `acknowledge`, and says whether the commit was still waiting. */
+  wait(lsn: number, acknowledge: () => void): () => boolean {
+    const waiter = { lsn, acknowledge };
+    if (!this.isWaiting || lsn <= this.confirmedLsn) acknowledge();
+    else this.waiters.push(waiter);
+    return () => {
+      const at = this.waiters.indexOf(waiter);
+      if (at >= 0) this.waiters.splice(at, 1);
+      return at >= 0;
+    };
   }
 
   /** Called when a standby acknowledges more WAL. Its walsender releases the commits that its own setting allows. */
@@ -82,8 +91,8 @@ export class SyncWait {
     const { names } = by;
     if (names === undefined || by.state !== 'streaming' || priorityOf(names, by.name) === 0) return;
     const streaming = this.senders().filter((each) => each.state === 'streaming');
-    const isDone = (waiter: Waiter): boolean => isSatisfied(names, streaming, waiter.lsn);
-    const done = this.waiters.filter(isDone);
+    this.confirmedLsn = Math.max(this.confirmedLsn, confirmedBy(names, streaming));
+    const done = this.waiters.filter(({ lsn }) => lsn <= this.confirmedLsn);
     if (done.length === 0) return;
     this.waiters = this.waiters.filter((waiter) => !done.includes(waiter));
     for (const waiter of done) waiter.acknowledge();

@@ -1,6 +1,6 @@
 import type { CollationContext } from '../../src/core/model/collations.ts';
 import type { LocalFitness } from '../../src/core/model/fitness.ts';
-import type { FollowTarget, ServerSettings } from '../../src/core/model/job.ts';
+import type { FollowTarget } from '../../src/core/model/job.ts';
 import type { PostmasterId } from '../../src/core/model/local-postgres.ts';
 import type { Network } from '../network.ts';
 import type { Agenda } from '../time/agenda.ts';
@@ -32,6 +32,9 @@ export interface HostCollations {
   noteStart(): void;
   fitness(): LocalFitness;
 }
+
+/** A client's cancel request. It has an effect only while the commit waits for standbys. */
+export type CancelWait = () => void;
 
 /** A running PostgreSQL server, as seen by the rest of the simulation. `Server` implements and documents it. */
 export interface PgServer {
@@ -65,13 +68,14 @@ export interface PgServer {
   log(): WalEnd;
   replayed(): WalEnd;
   onChange(changed: (what: string) => void): void;
-  commit(bytes: number, acknowledge: (at: WalEnd) => void, refuse: (why: string) => void): void;
+  shownSyncNames(): string;
+  commit(bytes: number, acknowledge: (at: WalEnd) => void, refuse: (why: string) => void): CancelWait;
 
   // Control, by the agent, an operator or a fault.
-  reload(settings: ServerSettings): void;
-  turnTo(follow: FollowTarget | undefined): void;
+  reload(): void;
   endReceiver(why: string): void;
   stallReplay(lengthMs: number): void;
+  unblockReplay(): void;
   slowReplay(lengthMs: number): void;
   noteFileChange(): void;
   promote(timeline: number, term: number | undefined, skipsArchive?: boolean): void;
@@ -130,6 +134,8 @@ export interface Witness {
   accepted(host: PgHost, at: WalEnd): void;
   /** A commit is acknowledged to the client. */
   acknowledged(host: PgHost, at: WalEnd, acceptedAtMs: number): void;
+  /** A commit is reported as successful because its client canceled the wait for the standbys. */
+  acknowledgedByCancel(): void;
   /** The WAL on a disk changed other than by appending: it was rewound, cloned, moved aside or made unusable. */
   replaced(host: PgHost): void;
   /** Called just before the WAL up to `at` is removed by a rewind or moved aside. */
@@ -151,6 +157,10 @@ export interface Witness {
 /** How PostgreSQL behaves in this run. Times are in milliseconds. */
 export interface PgBehavior {
   commitMs: number;
+  /** A WAL receiver asks for WAL from the start of its segment, so an upstream sees no difference within one. */
+  segmentBytes: number;
+  /** How far the pg_control of a crashed standby is behind its replay. */
+  controlLagBytes: number;
   /** Longest crash recovery. */
   recoveryMsMax: number;
   /** A large database: the WAL check and recovery of a crashed primary each take this much longer, and report progress. */

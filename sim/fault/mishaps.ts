@@ -136,6 +136,7 @@ function recoverUnchecked({ cluster, primary, replicas }: Scene): void {
   cluster.agenda.after(2_000, () => {
     for (const sender of primary.senders.slice()) sender.closeSender();
     primary.files.log = log;
+    primary.sync.confirmedLsn = 0;
     const ahead = replicas.flatMap(({ host }) => host.disk.files ?? []);
     for (const files of ahead) files.isAhead = true;
     const areKept = (): boolean =>

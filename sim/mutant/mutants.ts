@@ -51,6 +51,7 @@ import { DAMAGE_MUTANTS } from './damage-mutants.ts';
 import { PAGE_DAMAGE_MUTANTS } from './page-damage-mutants.ts';
 import { PLANNED_WORK_MUTANTS } from './planned-work-mutants.ts';
 import { SHARED_FAULT_MUTANTS } from './shared-fault-mutants.ts';
+import { UNCHECKED_WAL_MUTANTS } from './unchecked-wal-mutants.ts';
 import { PROGRESS_MUTANTS } from './progress-mutants.ts';
 import { MACHINE_PAUSE_MUTANTS } from './machine-pause-mutants.ts';
 import { INCIDENT_MUTANTS } from './incident-mutants.ts';
@@ -92,6 +93,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PAGE_DAMAGE_MUTANTS,
   ...PLANNED_WORK_MUTANTS,
   votedBeforeReplay,
+  ...UNCHECKED_WAL_MUTANTS,
   timelineOfUpstream,
   connectingUnseen,
   syncWrittenBlindly,

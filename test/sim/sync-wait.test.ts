@@ -1,7 +1,7 @@
 // Which standbys a commit waits for, and how a forced checkpoint delays that (F3 in test/tables/safety-findings.md).
 import { beforeEach, describe, expect, test } from 'vitest';
 import { Checkpointer } from '../../sim/database/checkpointer.ts';
-import { isSatisfied, syncNamesFromText } from '../../sim/database/sync-names.ts';
+import { confirmedBy, syncNamesFromText } from '../../sim/database/sync-names.ts';
 import { SyncWait } from '../../sim/database/sync-wait.ts';
 import { Agenda } from '../../sim/time/agenda.ts';
 import { Chance } from '../../sim/time/chance.ts';
@@ -22,7 +22,7 @@ describe('synchronous_standby_names', () => {
     ['ANY 1 (bob,cyd)', [standby('cyd', 10), standby('bob', 9)], true],
   ])('%s with %j', (text, streaming, isDone) => {
     const names = syncNamesFromText(text);
-    expect(names === undefined || isSatisfied(names, streaming, 10)).toBe(isDone);
+    expect(names === undefined || confirmedBy(names, streaming) >= 10).toBe(isDone);
   });
 });
 
@@ -38,7 +38,7 @@ describe('a commit', () => {
     done = 0;
   });
 
-  const commit = () => sync.wait(10, () => (done += 1));
+  const commit = (lsn = 10) => sync.wait(lsn, () => (done += 1));
   const pass = (lengthMs: number) => {
     const untilMs = agenda.nowMs + lengthMs;
     agenda.after(lengthMs, () => undefined);
@@ -93,10 +93,11 @@ describe('a commit', () => {
     expect(done).toBe(1);
     pass(500);
     expect(bob.hasRead).toBe(true);
-    commit();
+    commit(20);
+    bob.flushedLsn = 20;
     sync.release(bob);
     expect(done).toBe(1);
-    cyd.flushedLsn = 10;
+    cyd.flushedLsn = 20;
     sync.release(cyd);
     expect(done).toBe(2);
   });

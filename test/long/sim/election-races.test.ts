@@ -5,7 +5,10 @@ import { simulate } from '../../../sim/run.ts';
 import { optionsOf } from '../../../sim/swarm.ts';
 
 const SEEDS = [1, 2, 3];
-const RACED = MUTANTS.filter(({ options }) => options?.(optionsOf(1)).electionRace !== undefined);
+const RACED = MUTANTS.filter(({ options }) => {
+  const { electionRace, divergedMember } = options?.(optionsOf(1)) ?? {};
+  return (electionRace ?? divergedMember) !== undefined;
+});
 
 describe.for(RACED)('$name', (mutant) => {
   test.for(SEEDS)('seed %i is safe with the mechanism', async (seed) => {
