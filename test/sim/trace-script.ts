@@ -20,7 +20,7 @@ const HEALTHY_WITHIN_S = 120;
 const SHOWN_RULE = /^([DFHKLSUVY]\d\d|R10|R12|R15|R20|R22|R40)$/;
 
 /** Three members on a fast network, where nothing fails by chance. */
-function calmOptions(isSynchronous: boolean, isFailsafe: boolean): Options {
+export function calmOptions(isSynchronous: boolean, isFailsafe: boolean): Options {
   const base = optionsOf(SEED);
   return {
     ...base,

@@ -1,10 +1,10 @@
 /** Rules that no seed reaches, each with the reason. */
 export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['G05', 'a simulated PostgreSQL has no passwords; test/long/cluster/identity.test.ts tests it on a real server'],
-  ['Q02', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
-  ['Q04', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
-  ['Q06', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
-  ['Q08', 'no simulated restore overwrites a replica; test/unit/core/overwrite.test.ts tests the rule'],
+  ['Q02', 'only test/long/sim/rare-rules.test.ts lets a restore overwrite a replica'],
+  ['Q04', 'only test/long/sim/rare-rules.test.ts lets a restore overwrite a replica'],
+  ['Q06', 'only test/long/sim/rare-rules.test.ts lets a restore overwrite a replica'],
+  ['Q08', 'only test/long/sim/rare-rules.test.ts lets a restore overwrite a replica'],
   ['H15', 'only the seeds with a bad machine lose files; test/long/sim/bad-machine.test.ts runs them'],
   ['H45', 'no simulated member loses a volume; test/unit/core/fitness.test.ts tests the rule'],
   ['H47', 'no simulated member loses a volume; test/unit/core/fitness.test.ts tests the rule'],
@@ -27,7 +27,7 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['M37', 'simulated damage shows only at a start or a promotion; test/unit/core/healing.test.ts tests the rule'],
   ['M38', 'libraries are not simulated; test/long/cluster/updated-programs.test.ts tests the rule'],
   ['R57', 'nobody pauses replay in a simulated PostgreSQL; a unit test of the rules does'],
-  ['Y30', 'the guard deadline passes before the leader key expires, so this needs a manually deleted key'],
+  ['Y30', 'the guard deadline passes before the leader key expires, so only rare-rules.test.ts reaches it'],
   [
     'Y28',
     'a lock is lost in pause only where a restart ends at the same moment; test/unit/core/paused.test.ts tests the rule',
@@ -59,13 +59,16 @@ export const SELDOM_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['Q25', 'a restore stops the cluster while a failsafe grant is in effect'],
   ['V37', 'the restored primary is lost before a replica has been rewound'],
   ['Y25', 'maintenance mode begins during a promotion or a start'],
-  ['Y89', 'a lease expires in maintenance mode, and etcd stops responding before the key is re-created'],
+  [
+    'Y89',
+    'a lease expires in maintenance mode, and etcd stops responding before the key is re-created; see rare-rules.test.ts',
+  ],
   ['Y20', 'a leader in maintenance mode has the data of another cluster'],
   ['S07', 'a request changes after PostgreSQL has stopped; competing-switchovers.test.ts arranges that'],
-  ['S18', 'a switchover is cancelled while the outcome of a write of /sync is unknown'],
+  ['S18', 'a switchover is cancelled while the outcome of a write of /sync is unknown; see rare-rules.test.ts'],
   ['W30', 'a required watchdog breaks after the leader lock was acquired'],
   ['B65', 'a directory is empty while /sync names its member'],
-  ['V46', 'a manual failover in maintenance mode finds no leader, and another member decides before the candidate'],
+  ['V46', 'a manual failover in maintenance mode finds no leader, and the candidate is slow; see rare-rules.test.ts'],
   ['S36', 'replay is blocked on the candidate of a switchover'],
   ['T70', 'the restart of a leader fails'],
 ]);
