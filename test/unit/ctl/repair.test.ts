@@ -171,7 +171,7 @@ describe('divergence', () => {
   test('notes that commits may have been acknowledged if the failover was forced', async () => {
     const open = session({ api });
     await divergence('show', ALL, open);
-    expect(open.terminal.text).toMatch(/May be acknowledged: +only if the failover was forced/);
+    expect(open.terminal.text).toMatch(/May be acknowledged: +only if the failover was forced.*canceled/);
   });
 
   test('names the data directory in the prompt before discarding it', async () => {

@@ -150,7 +150,7 @@ function linesOf(record: Divergence): readonly string[] {
 function acknowledgedText({ mayBeAcknowledged, mayBeAhead, verdict }: Divergence): string {
   if (mayBeAcknowledged === true) return 'yes';
   if (verdict === 'none' && mayBeAhead !== true) return 'no';
-  return 'only if the failover was forced or manual, or to sessions with synchronous_commit off or local';
+  return 'only if the failover was forced or manual, to sessions with synchronous_commit off or local, or to sessions that were canceled during their commit, as by a query timeout';
 }
 
 function line(label: string, value: string | number | undefined): string {
