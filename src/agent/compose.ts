@@ -42,6 +42,7 @@ import { HttpPeers } from './http-peers.ts';
 import type { AgentLog } from './log/agent-log.ts';
 import { keepRotatingServerLog } from './log/rotate-server-log.ts';
 import { contractVersion } from './member-version.ts';
+import { awaitRunningCluster } from './upstream-check.ts';
 import { checkName } from './name-check.ts';
 import { storedConfig } from './open-store.ts';
 import type { Place } from './prepare.ts';
@@ -278,29 +279,36 @@ async function checkBeforeStart(
   isOver: () => boolean,
 ): Promise<{ readonly found: LocalPostgres; readonly isAwaited: boolean }> {
   const { live, store, clock, log } = initial;
+  const { storePrefix, name } = live.now;
   void followMembers({ store, etcd: live.now.etcd, clock, log: log.of('dcs'), isOver });
-  void watchEtcdSpace({ store, ownKey: keysBelow(live.now.storePrefix).events, log: log.of('dcs'), isOver });
+  void watchEtcdSpace({ store, ownKey: keysBelow(storePrefix).events, log: log.of('dcs'), isOver });
   void keepRotatingServerLog(initial.place.stateDir, log.of('postgresql'), isOver);
   await refuseWithoutWatchdog(live.now);
   const found = await ports.postgres.observe(firstLookMs);
   refuseLogin(found);
   // An agent with an active failsafe grant was a member seconds ago, and a leader without etcd is waiting for its response.
   const isAwaited = await hasGranted(ports.grantFile, clock);
-  if (!isAwaited) await checkEtcd(initial, ports.peers.access, postgres, isOver);
+  if (isAwaited) return { found, isAwaited };
+  await checkName({ store, log: log.of('dcs'), storePrefix, name, access: ports.peers.access, isOver, sleep });
+  await checkEtcd(initial, postgres, found, isOver);
   return { found, isAwaited };
 }
 
-/** Checks that the member name is free and that a takeover is safe, and loads the current dynamic configuration. */
+/** Loads the current dynamic configuration, and checks that it is safe to manage the local server through this etcd. */
 async function checkEtcd(
   { live, store, log, place, initialConfig }: InitialState,
-  access: ApiClientOptions,
   postgres: PostgresOptions,
+  found: LocalPostgres,
   isOver: () => boolean,
 ): Promise<void> {
-  const { storePrefix, name } = live.now;
-  await checkName({ store, log: log.of('dcs'), storePrefix, name, access, isOver, sleep: (ms) => sleep(ms) });
   await awaitPatroniStopped(store, live.now, log.of('dcs'), { ...place.takeover, isOver });
-  const shared = await storedConfig(store, live.now, firstLookMs);
+  const stored = await storedConfig(store, live.now, firstLookMs);
+  // A standby cluster's upstream is another cluster, and rule F04 refuses a running server that no agent has managed.
+  const isRemote = decodeDynamicConfig(stored ?? initialConfig).config.standbyCluster !== undefined;
+  const mayWait = !isRemote && place.takeover.unmanagedPid === undefined;
+  const around = { store, storePrefix: live.now.storePrefix, log: log.of('dcs'), isOver };
+  const hasWaited = mayWait && (await awaitRunningCluster(postgres, found.data, around));
+  const shared = hasWaited ? await storedConfig(store, live.now, firstLookMs) : stored;
   if (shared !== undefined) live.take({ shared });
   await refuseRenamedStandby(postgres, place.takeover, decodeDynamicConfig(shared ?? initialConfig).config);
 }

@@ -12,6 +12,11 @@ import { isRecord } from '../../core/basics/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { type ConfigMove, movedPath } from '../../system/upgrade-file.ts';
 
+/** The settings that say where the cluster's keys are. */
+const ETCD_PLACE = /^(namespace|scope|etcd3?(\.(hosts?|port|url|proxy|srv|srv_suffix))?)$/;
+const ETCD_MOVE =
+  "to move to another etcd cluster, namespace or scope, do not restart the agents one at a time: stop all of them, the primary's last, and then start the primary's first";
+
 /** The PostgreSQL settings from the local and from the dynamic configuration. */
 export type Layers = Readonly<Record<'local' | 'shared', SettingMap>>;
 
@@ -101,6 +106,7 @@ export class LiveConfig {
       warnings: [
         ...warnings.map((text) => `/config: ${text}`),
         ...(late === '' ? [] : [`these changes require a restart of the agent: ${late}`]),
+        ...(own.changed.some((key) => ETCD_PLACE.test(key)) ? [ETCD_MOVE] : []),
       ],
     };
   }

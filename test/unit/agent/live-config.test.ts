@@ -23,8 +23,18 @@ test('settings that need an agent restart are named and left unchanged', () => {
   });
   expect(live.outcome.warnings).toEqual([
     'these changes require a restart of the agent: name, etcd3.host, etcd3.hosts, postgresql.database',
+    expect.stringContaining('to move to another etcd cluster'),
   ]);
   expect(live.now).toEqual(before);
+});
+
+test.each([
+  ['{namespace: /other/}', true],
+  ['{name: other}', false],
+])('after a reload with %s, a warning says how to move to another etcd: %s', (change, isWarned) => {
+  const live = new LiveConfig(own(), {});
+  live.take({ document: own(change) });
+  expect(live.outcome.warnings.some((text) => text.includes("start the primary's first"))).toBe(isWarned);
 });
 
 describe('postgresql of the dynamic configuration', () => {

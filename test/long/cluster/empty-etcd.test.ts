@@ -1,0 +1,64 @@
+// Agents whose files name a place in etcd where the cluster does not exist. Another namespace stands for another etcd.
+import { expect, test } from 'vitest';
+import { ownCluster, startPair } from '../../support/cluster-fixtures.ts';
+import { type TestMember, until } from '../../support/kornak-cluster.ts';
+
+async function runningPair({ isPaused = false } = {}) {
+  const cluster = await ownCluster({ members: ['a', 'b'], dcs: { synchronous_mode: true } });
+  const pair = await startPair(cluster);
+  await pair.leader.sql('CREATE TABLE notes (id int)');
+  if (isPaused) expect((await pair.leader.ctl('pause', '--wait')).code).toBe(0);
+  for (const member of cluster.members) await member.edit({ namespace: '/moved/' });
+  return pair;
+}
+
+async function stop(member: TestMember): Promise<void> {
+  member.signal('SIGTERM');
+  expect(await member.exited()).toBe(0);
+}
+
+async function startToWait(member: TestMember): Promise<void> {
+  member.start();
+  await until('the agent waits', async () => (await member.log()).includes('KN1122'));
+}
+
+function answers(member: TestMember, path: string): Promise<unknown> {
+  return until(`${member.name} answers ${path}`, async () => (await member.api(path)).status === 200, 90_000);
+}
+
+test("a standby waits while its primary restarts, and gets the primary's last commit", async () => {
+  const { leader, replica } = await runningPair();
+  await stop(replica);
+  await startToWait(replica);
+  await leader.sql('INSERT INTO notes VALUES (1)');
+  await stop(leader);
+  leader.start();
+  await answers(leader, '/primary');
+  await answers(replica, '/sync');
+  expect(await replica.sql('TABLE notes')).toEqual([{ id: 1 }]);
+});
+
+test('a waiting agent can be stopped, and takes over after a restart if the primary is gone', async () => {
+  const { leader, replica } = await runningPair();
+  await stop(replica);
+  await startToWait(replica);
+  await leader.killNode();
+  await stop(replica);
+  replica.start();
+  await answers(replica, '/primary');
+});
+
+test('in maintenance mode, the cluster moves without a restart of PostgreSQL', async () => {
+  const { leader, replica } = await runningPair({ isPaused: true });
+  const startTime = () => leader.sql('SELECT pg_postmaster_start_time()');
+  const before = await startTime();
+  for (const member of [replica, leader]) await stop(member);
+  leader.start();
+  await answers(leader, '/leader');
+  replica.start();
+  await answers(replica, '/replica');
+  expect((await leader.ctl('resume', '--wait')).code).toBe(0);
+  await answers(replica, '/sync');
+  await leader.sql('INSERT INTO notes VALUES (1)');
+  expect(await startTime()).toEqual(before);
+});
