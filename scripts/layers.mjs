@@ -117,7 +117,8 @@ export const QUESTION_LEVELS = [
   ['switchover', 'wal'],
   ['replica'],
   ['leader', 'slots'],
-  ['lease', 'member-key'],
+  ['lease'],
+  ['member-key'],
 ];
 
 /**

@@ -100,6 +100,8 @@ export const MISHAPS = [
   'unchecked-recovery',
   'running-servers',
   'post-bootstrap',
+  'wrong-namespace',
+  'standby-lacks-watchdog',
 ] as const;
 
 export type Mishap = (typeof MISHAPS)[number];

@@ -16,6 +16,8 @@ import type { ForgetRequest, GrantRequest } from '../../src/ports/peers.ts';
 import type { Postgres } from '../../src/ports/postgres.ts';
 import type { GrantFile, GrantGiven } from '../../src/ports/grants.ts';
 import type { Store, Txn } from '../../src/ports/store.ts';
+import { type Keys, keysBelow } from '../../src/core/layout/keys.ts';
+import { awaitLeaderOfUpstream } from '../../src/runtime/cluster/await-leader.ts';
 import { createRuntime, type Runtime } from '../../src/runtime/runtime.ts';
 import { GuardLine } from '../guard.ts';
 import { decideWithoutDamage } from './older-agent.ts';
@@ -67,7 +69,9 @@ export class Agent implements MemberAgent {
 
   start(): void {
     if (this.cluster.options.sites?.preferred !== undefined) this.returnToPreferredSite();
-    this.runtime.start();
+    // Only this mishap empties the cluster's keys. The check's read would shift the timing of every other run.
+    if (this.cluster.options.mishap === 'wrong-namespace') void this.awaitCluster().then(() => this.runtime.start());
+    else this.runtime.start();
   }
 
   /** Simulates SIGTERM. */
@@ -130,6 +134,22 @@ export class Agent implements MemberAgent {
     return this.runtime.runtimeApi.snapshot();
   }
 
+  private awaitCluster(): Promise<boolean> {
+    const { cluster, member, process } = this;
+    const { files } = member.host.disk;
+    const name = files?.standbySignal === true ? files.follow?.upstream.host : undefined;
+    const isLive = (): boolean => cluster.world.hosts.get(name ?? '')?.server?.files.systemId === files?.systemId;
+    return awaitLeaderOfUpstream({
+      store: this.store,
+      keys: keysOf(cluster, member),
+      clock: clockOf(process),
+      liveUpstream: () => Promise.resolve(cluster.mutant?.ignoresUpstream !== true && isLive() ? name : undefined),
+      onWait: (upstream) => cluster.trace.note(member.name, () => `waits for a leader, because ${upstream} runs`),
+      onUnanswered: (why) => cluster.trace.note(member.name, () => `waits for etcd: ${why}`),
+      isOver: () => !process.alive,
+    });
+  }
+
   /** As the real agent does, but without an operation record. */
   private returnToPreferredSite(): void {
     const { runtimeApi } = this.runtime;
@@ -161,7 +181,7 @@ export class Agent implements MemberAgent {
     };
     return createRuntime(ports, {
       self: selfOf(cluster, member),
-      keys: cluster.keys,
+      keys: keysOf(cluster, member),
       decide: this.watched(mutant?.decide?.(decide) ?? decide),
       onExit: (code, why) => this.exited(code, why),
     });
@@ -233,6 +253,10 @@ export class Agent implements MemberAgent {
   }
 }
 
+function keysOf({ keys }: ClusterContext, { wrongPrefix }: SimMember): Keys {
+  return wrongPrefix === undefined ? keys : keysBelow(wrongPrefix);
+}
+
 function grantFileOf(member: SimMember, process: Process, mutant: Mutant | undefined): GrantFile {
   const file = member.grants.fileFor(process);
   return mutant?.grantFile?.(file, process) ?? file;
@@ -271,7 +295,9 @@ function selfOf(cluster: ClusterContext, member: SimMember): Self {
     get tags() {
       return tagsOf(member);
     },
-    watchdog: { mode: watchdogModeOf(cluster), safetyMarginS: 5 },
+    get watchdog() {
+      return { mode: member.lacksWatchdog === true ? 'required' : watchdogModeOf(cluster), safetyMarginS: 5 };
+    },
     hasPrePromote: options.behavior.hookRate > 0,
     mayBootstrap: !options.isBootstrapAsked && options.mishap !== 'running-servers',
     unmanagedPid: member.unmanagedPid,

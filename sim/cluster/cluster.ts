@@ -140,7 +140,8 @@ export class Cluster implements ClusterContext {
   }
 
   isWatchdogBroken(member: SimMember): boolean {
-    return !this.isHealed && this.members.indexOf(member) < this.options.brokenWatchdogs;
+    if (this.isHealed) return false;
+    return member.lacksWatchdog === true || this.members.indexOf(member) < this.options.brokenWatchdogs;
   }
 
   lostAnswerRate(): number {

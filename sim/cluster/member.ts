@@ -45,6 +45,10 @@ export interface SimMember {
   upstream: string | undefined;
   /** A server that no agent has configured. */
   unmanagedPid?: number;
+  /** Its file names this prefix in etcd, instead of the cluster's. */
+  wrongPrefix?: string | undefined;
+  /** Its file requires a watchdog, and the device is missing. */
+  lacksWatchdog?: boolean;
   /** Its agent ranks members as version 0.6.0 does. */
   ignoresDamage?: boolean;
 }

@@ -6,6 +6,7 @@ import { Server } from '../database/server.ts';
 import type { PgServer } from '../database/world.ts';
 import type { Mishap, Options } from '../options.ts';
 import { onceHealthy, withOnlySharedFault } from './shared-faults.ts';
+import { HEALTH_STRIKES } from './strike-health.ts';
 
 /** Long enough for the leader to publish its position. */
 const PUBLISH_MS = 15_000;
@@ -147,6 +148,31 @@ function recoverUnchecked({ cluster, primary, replicas }: Scene): void {
   });
 }
 
+/** A standby's agent restarts with another namespace. The primary restarts too, so it is silent for a while. */
+function mistypeNamespace({ cluster, leader, replicas: [standby] }: Scene): void {
+  if (standby === undefined) return;
+  const restartWith = (wrongPrefix: string | undefined): void => {
+    cluster.crash(standby);
+    standby.wrongPrefix = wrongPrefix;
+    cluster.boot(standby);
+  };
+  restartWith('/mistyped/sim/');
+  cluster.agenda.after(PUBLISH_MS, () => leader.agent?.askForRestart(undefined, undefined));
+  const isStandby = (): boolean => standby.host.disk.files?.standbySignal === true;
+  expectLater(cluster, 'the standby is not promoted', isStandby, () => restartWith(undefined));
+}
+
+/** The primary's disk fills up when no standby has the watchdog that it requires. */
+function loseWatchdogs({ cluster, leader, replicas }: Scene): void {
+  for (const replica of replicas) replica.lacksWatchdog = true;
+  cluster.agenda.after(PUBLISH_MS, () => {
+    const terms = cluster.ledger.terms.length;
+    const repair = HEALTH_STRIKES['disk-full']({ cluster, victim: leader });
+    const keepsLock = (): boolean => cluster.ledger.terms.length === terms && cluster.leader() === leader;
+    expectLater(cluster, 'the primary keeps the leader lock', keepsLock, () => repair?.());
+  });
+}
+
 /** A primary and its standbys run before any agent. The primary does not answer at first, so the standbys' agents come first. */
 function startServers(cluster: Cluster): void {
   const { world, members, agenda } = cluster;
@@ -183,6 +209,8 @@ const STRIKES = {
   'old-snapshot': restoreSnapshot,
   'unreadable-backlog': damageBacklog,
   'unchecked-recovery': recoverUnchecked,
+  'wrong-namespace': mistypeNamespace,
+  'standby-lacks-watchdog': loseWatchdogs,
 } as const;
 
 export function arrangeMishap(cluster: Cluster): void {

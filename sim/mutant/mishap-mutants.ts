@@ -1,6 +1,7 @@
 import type { Observation } from '../../src/core/model/observation.ts';
 import { withOnlyMishap } from '../fault/mishaps.ts';
 import type { Mishap } from '../options.ts';
+import { withoutReports } from './altered-observation.ts';
 import type { Decide, Mutant } from './mutant.ts';
 
 function mutant(
@@ -70,6 +71,18 @@ export const MISHAP_MUTANTS: readonly Mutant[] = [
     'the hold on a standby that is ahead of its primary',
     'unchecked-recovery',
     (seen, memory) => [{ ...seen, postgres: { ...seen.postgres, isAheadOfPrimary: false } }, memory],
+  ),
+  {
+    name: 'standby-founds-cluster',
+    without: 'the wait of a standby that finds no cluster in etcd while its upstream runs',
+    options: (options) => withOnlyMishap(options, 'wrong-namespace'),
+    ignoresUpstream: true,
+  },
+  mutant(
+    'missing-watchdog-unreported',
+    "a standby's report that its required watchdog is missing",
+    'standby-lacks-watchdog',
+    (seen, memory) => [withoutReports(seen, 'concerns'), memory],
   ),
   mutant('running-server-fenced', 'the takeover of a running primary', 'running-servers', (seen, memory) => [
     { ...seen, self: { ...seen.self, unmanagedPid: undefined } },

@@ -22,6 +22,8 @@ export interface Mutant {
   readonly options?: (options: Options) => Options;
   /** Unfinished jobs leave no marker beside the data directory. */
   readonly marksNoWork?: true;
+  /** An agent that finds no cluster in etcd does not ask its standby's upstream. */
+  readonly ignoresUpstream?: true;
   /** The clock used for deadlines stops while the machine is frozen. */
   readonly clock?: 'stops-asleep';
   /** How long the guard takes to check its deadline after it resumes. */

@@ -7,6 +7,7 @@ import type { PostgresOptions } from './access/base/options.ts';
 import { CompatibilityWatch } from './observe/fitness/compatibility-watch.ts';
 import { DamageWatch } from './observe/fitness/damage-watch.ts';
 import { LoginWatch } from './observe/fitness/login-watch.ts';
+import { ReloadWatch } from './observe/fitness/reload-watch.ts';
 import { TablespaceProbe } from './observe/fitness/tablespace-probe.ts';
 import { UpdateMarkerWatch } from './observe/fitness/update-marker.ts';
 import { VolumeWatch } from './observe/fitness/volume-watch.ts';
@@ -20,6 +21,7 @@ export class FitnessChecks {
   readonly volumes: VolumeWatch;
   readonly logins: LoginWatch;
   readonly collations: CollationProtection;
+  readonly reloads: ReloadWatch;
   readonly #compatibility: CompatibilityWatch;
   readonly #tablespaces: TablespaceProbe;
   readonly #damage: DamageWatch;
@@ -30,6 +32,7 @@ export class FitnessChecks {
     const onChange = (): void => notify('a fitness check has a result');
     this.volumes = new VolumeWatch(options, () => installation.known?.dir, onChange);
     this.logins = new LoginWatch(options, onChange);
+    this.reloads = new ReloadWatch(options, reload, onChange);
     this.#compatibility = new CompatibilityWatch(options, onChange);
     this.collations = new CollationProtection(options, this.#compatibility, onChange);
     this.#tablespaces = new TablespaceProbe(options.clock, (path) => disks.write(path));
@@ -49,6 +52,8 @@ export class FitnessChecks {
     if (this.#isMonitored && observed.postmaster && known(observed.sql))
       this.collations.noteServer(observed.postmaster);
     if (this.#isMonitored && isIdle) this.#start(observed, files);
+    // Also during a job, which may be waiting for a reload.
+    if (this.#isMonitored) this.reloads.consider(observed.postmaster, observed.sql.kind === 'seen');
     return {
       missingVolumes: this.volumes.missing,
       isCheckingVolumes: this.volumes.isChecking,
@@ -56,6 +61,7 @@ export class FitnessChecks {
         ...this.#compatibility.concerns,
         ...this.#tablespaces.concerns,
         ...this.#damage.concerns,
+        ...this.reloads.concerns,
         ...this.#update.consider(observed.postmaster?.pid),
       ]),
       subscription: this.#compatibility.findings?.subscription,

@@ -22,7 +22,6 @@ import { SavedData } from './jobs/directories/saved-data.ts';
 import { ArchiveShortcut } from './access/wal/archive-shortcut.ts';
 import { newestHistory } from './access/formats/history-file.ts';
 import { JobFailure, reasonOf } from './access/base/job-failure.ts';
-import { reload } from './jobs/server/reload.ts';
 import { runWatched } from './jobs/run/run-watched.ts';
 import { WorkWatch } from './observe/status/work-watch.ts';
 import { isLoginRefusal, loginRefusal } from './access/sql/login-refusal.ts';
@@ -56,6 +55,7 @@ import { FitnessChecks } from './fitness-checks.ts';
 import { BacklogArchiver } from './jobs/archiving/backlog-archiver.ts';
 
 const LOOK_MS = 1_000;
+const RELOADING_JOBS: ReadonlySet<Job['kind']> = new Set(['follow', 'cutOff', 'promote']);
 const UNRESPONSIVE = POSTGRES_ERRORS.fileSystemUnresponsive();
 
 /** The adapter for the PostgreSQL server that this agent manages. */
@@ -212,6 +212,7 @@ export class LocalServer implements Postgres {
     if (this.#postmaster.find() === undefined) await this.#look(atMost(deadline, LOOK_MS)).catch(() => undefined);
     control.onCancel(() => abort.abort());
     this.#jobKind = job.kind;
+    if (RELOADING_JOBS.has(job.kind)) this.#fitness.reloads.expectReload();
     this.#lostFiles.beginJob(job);
     const outcome = await outcomeOf(async () => {
       const binaries = await preparing(() =>
@@ -254,7 +255,7 @@ export class LocalServer implements Postgres {
       // A late reload would apply settings that may no longer be wanted.
       if (isOver(deadline)) throw new JobFailure(UNRESPONSIVE);
       const postmaster = this.#postmaster.find();
-      if (postmaster !== undefined) reload(postmaster);
+      if (postmaster !== undefined) this.#fitness.reloads.reload(postmaster);
       this.#configuration.noteSignalled(await written);
     });
   }

@@ -379,6 +379,7 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   replay_paused: { c: { status: { xlog: { replayed_location: 1e9, paused: true } } } },
   volume_missing: { c: publishes({ unfit: 'failing', concerns: [{ kind: 'volume', detail: '/big is missing' }] }) },
   tablespace_unhealthy: { a: publishes({ concerns: [{ kind: 'tablespace', detail: '/big is slow' }] }) },
+  reloads_ignored: { b: publishes({ concerns: [{ kind: 'reload', detail: '/data/a.conf, line 1: syntax error' }] }) },
   primary_incompatible: { a: publishes({ concerns: [{ kind: 'collation', detail: 'version 2, not 1' }] }) },
   replica_incompatible: { c: publishes({ concerns: [{ kind: 'library', detail: 'postgis-3 is not installed' }] }) },
   shared_memory_lost: { a: publishes({ concerns: [{ kind: 'restarted', detail: 'its shared memory was removed' }] }) },

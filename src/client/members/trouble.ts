@@ -23,6 +23,8 @@ const CONCERNS: Readonly<Record<Concern['kind'], string>> = {
   updating: 'being updated',
   files: 'files lost',
   machine: 'new sessions fail',
+  reload: 'reloads ignored',
+  watchdog: 'watchdog missing',
 };
 
 export function fitnessLabels({ kornak }: MemberData): readonly string[] {

@@ -24,6 +24,7 @@ export type Caution = (typeof CAUTIONS)[number];
 export const STOPPED_WORK: Readonly<Record<string, Caution | 'none'>> = {
   // A stopped server might not come back, or commits could be lost.
   hba_invalid: 'attended',
+  reloads_ignored: 'attended',
   wal_at_risk: 'attended',
   multiple_primaries: 'attended',
   etcd_corrupt: 'attended',

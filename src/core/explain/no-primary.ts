@@ -1,12 +1,12 @@
 // Why a cluster has no primary and what ends the outage, as far as the keys in etcd show. Used by the log and by kornakctl.
 import { type Contender, contenders } from '../election/contenders.ts';
 import { reindexBar } from '../election/reindex-bar.ts';
-import { concernText } from '../model/fitness.ts';
+import { concernText, lacksWatchdog } from '../model/fitness.ts';
 import { holdsEverything } from '../election/remembered.ts';
 import { unguardedLeaderOf } from '../election/unguarded.ts';
 import { containsName, syncSetOf } from '../election/sync-set.ts';
 import { unlistedBar } from '../election/unlisted.ts';
-import type { ClusterView } from '../model/cluster.ts';
+import type { ClusterView, MemberData } from '../model/cluster.ts';
 import { comparePositions } from '../model/lsn.ts';
 import { predatesRestore, stoppedProblem, unfinishedRestore } from '../model/restore.ts';
 import { isNeverLeader } from '../model/tags.ts';
@@ -28,7 +28,7 @@ export function whyNoPrimary(view: ClusterView): NoPrimary | undefined {
   const { maximumLagOnFailoverBytes: maximumLagBytes, checkTimeline } =
     view.config.value ?? decodeDynamicConfig({}).config;
   const field = contenders({ view, peers: new Map(), maximumLagBytes, checkTimeline });
-  const best = field.find(({ rank }) => rank === 1);
+  const best = bestOf(view, field);
   const name = best?.name ?? mostAdvanced(view, field);
   return (
     restoring(view) ??
@@ -36,6 +36,16 @@ export function whyNoPrimary(view: ClusterView): NoPrimary | undefined {
     suspended(view, name) ??
     (best ? waiting(view, best) : (awaitingRebuild(view, field) ?? noCandidate(view, field, name)))
   );
+}
+
+/** The ranks know of a missing watchdog only from a status request, and none is made here. */
+function bestOf(view: ClusterView, field: readonly Contender[]): Contender | undefined {
+  const ranked = field.filter(({ rank }) => rank !== undefined);
+  return ranked.find(({ name }) => !lacksWatchdog(keyOf(view, name))) ?? ranked[0];
+}
+
+function keyOf({ members }: ClusterView, name: string): MemberData | undefined {
+  return members.find((member) => member.name === name)?.data;
 }
 
 function failover(name: string | undefined): string {
@@ -47,6 +57,8 @@ function withLeader({ members }: ClusterView, leader: string): NoPrimary | undef
   if (data === undefined || (data.state === 'running' && ['primary', 'standby_leader'].includes(data.role)))
     return undefined;
   const state = data.state === 'running' ? 'it is not serving as a primary yet' : `its state is "${data.state}"`;
+  const mistake = ignoresReloads(leader, data);
+  if (mistake !== undefined) return mistake;
   if (data.kornak?.unfit === 'full')
     return {
       reason: `${leader} holds the leader lock, but ${state}, and its disk is full`,
@@ -99,7 +111,7 @@ function suspended(view: ClusterView, candidate: string | undefined): NoPrimary 
 /** The member that loses least if an operator overrides the rules. Undefined if even a manual failover has no candidate. */
 function mostAdvanced(view: ClusterView, field: readonly Contender[]): string | undefined {
   const possible = field.flatMap(({ name, position }) => {
-    const data = view.members.find((member) => member.name === name)?.data;
+    const data = keyOf(view, name);
     const isPossible = data?.state === 'running' && !isNeverLeader(data.tags) && unlistedBar(view, name) === undefined;
     return isPossible && position !== undefined && !predatesRestore(view, position.timeline)
       ? [{ name, position }]
@@ -110,15 +122,14 @@ function mostAdvanced(view: ClusterView, field: readonly Contender[]): string | 
 
 /** Only the rebuild keeps a member from leading. Notifications show the reason alone, so it includes the command. */
 function awaitingRebuild(view: ClusterView, field: readonly Contender[]): NoPrimary | undefined {
-  const keyOf = (name: string) => view.members.find((member) => member.name === name)?.data;
   const gated = field.filter(
-    ({ name, bars }) => bars.length === 1 && reindexBar(view, name, keyOf(name)) !== undefined,
+    ({ name, bars }) => bars.length === 1 && reindexBar(view, name, keyOf(view, name)) !== undefined,
   );
   const name = mostAdvanced(view, gated);
   if (name === undefined) return undefined;
   const isSafe = view.sync.value.quorum === 0 && containsName(syncSetOf(view), name);
   return {
-    reason: `${name} has another collation library, and takes over only if you ${failover(name)} (${concernText(keyOf(name), 'reindex')})`,
+    reason: `${name} has another collation library, and takes over only if you ${failover(name)} (${concernText(keyOf(view, name), 'reindex')})`,
     hint: `start ${view.term.value?.name ?? 'the last leader'}, or ${failover(name)}${isSafe ? '' : ' to accept possible data loss'}; applications then wait until the indexes are rebuilt`,
   };
 }
@@ -137,8 +148,31 @@ function noCandidate(view: ClusterView, field: readonly Contender[], fallback: s
   };
 }
 
-/** There is a candidate, but members that may have more WAL could be missing. */
+function ignoresReloads(name: string, data: MemberData | undefined): NoPrimary | undefined {
+  const mistake = concernText(data, 'reload');
+  if (mistake === undefined) return undefined;
+  return {
+    reason: `${name} can neither vote nor be promoted, because PostgreSQL ignores every reload: ${mistake}`,
+    hint: `correct that file on ${name}; its agent then continues by itself`,
+  };
+}
+
+/** What the best candidate, or a member whose vote it may need, reports about itself. A manual failover would not help. */
+function ownObstacle(view: ClusterView, best: string): NoPrimary | undefined {
+  const needed = view.members.filter(({ name }) => name === best || containsName(syncSetOf(view), name));
+  const [mistake] = needed.flatMap(({ name, data }) => ignoresReloads(name, data) ?? []);
+  const lack = concernText(keyOf(view, best), 'watchdog');
+  if (mistake !== undefined || lack === undefined) return mistake;
+  return {
+    reason: `${best} is the best candidate, but its required watchdog cannot be used: ${lack}`,
+    hint: `repair the watchdog of ${best}, or set watchdog.mode to automatic in its file and run "kornakctl reload"`,
+  };
+}
+
+/** There is a candidate, but it may be unable to take over, or members that may have more WAL could be missing. */
 function waiting(view: ClusterView, { name, position }: Contender): NoPrimary {
+  const obstacle = ownObstacle(view, name);
+  if (obstacle !== undefined) return obstacle;
   const running = view.members.filter(({ data }) => data.state === 'running').map((member) => member.name);
   const syncSet = syncSetOf(view);
   const absent = syncSet.filter((each) => !containsName(running, each));

@@ -18,6 +18,8 @@ export const DAMAGE_CAPABILITY = 'damage';
  * updating: setup is replacing its packages. It only explains the `library` that comes with it, which 0.6.0 understands too.
  * tablespace: one is slow or accepts no writes. restarted: the agent has just repaired failing sessions. Both only raise an alert.
  * machine: every new session fails for a lack of processes, memory or the like. It only raises an alert too.
+ * reload: a mistake in a file makes PostgreSQL ignore every reload. It is only reported.
+ * watchdog: a required watchdog cannot be used, so the member never leads. It can still be a synchronous standby, and vote.
  */
 export const CONCERN_KINDS = [
   'volume',
@@ -31,6 +33,8 @@ export const CONCERN_KINDS = [
   'updating',
   'files',
   'machine',
+  'reload',
+  'watchdog',
 ] as const;
 
 export interface Concern {
@@ -110,6 +114,10 @@ export function whyUnfit(member: FitnessReport | undefined): string | undefined 
 
 export function hasLostFiles(member: FitnessReport | undefined): boolean {
   return concernText(member, 'files') !== undefined;
+}
+
+export function lacksWatchdog(member: FitnessReport | undefined): boolean {
+  return concernText(member, 'watchdog') !== undefined;
 }
 
 /** An unfit member is no rival of a fit one. Among unfit members, the one with the most WAL must still win. */

@@ -13,6 +13,8 @@ const REACHED: Readonly<Record<Mishap, readonly string[]>> = {
   'unchecked-recovery': ['K10'],
   'running-servers': ['F04', 'F05', 'F06'],
   'post-bootstrap': ['F07'],
+  'wrong-namespace': [],
+  'standby-lacks-watchdog': [],
 };
 
 test.for(MISHAPS)('the cluster survives: %s', async (mishap) => {

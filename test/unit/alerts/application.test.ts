@@ -157,6 +157,7 @@ describe('a server', () => {
 describe('the only replica', () => {
   const kornak = { protocol: 1, can: [], replayStall: 'blocked' } as const;
   const unlisted = { config: configKey({ synchronous_mode: true }), sync: { value: syncOf('a', [], 0), revision: 1 } };
+  const withoutWatchdog = { protocol: 1, can: [], concerns: [{ kind: 'watchdog', detail: 'ENOENT' }] } as const;
 
   test.each<[string, Parts, RegExp]>([
     ['is healthy', withB({}), /^$/],
@@ -169,6 +170,7 @@ describe('the only replica', () => {
     ['is blocked far behind', withB({ kornak, replayLsn: at(1) }), /b: replay is blocked/],
     ['lacks much WAL', withB({ xlogLocation: at(1) }), /maximum_lag_on_failover/],
     ['is stopped', withB({ state: 'stopped' }), /stopped/],
+    ['lacks its watchdog', withB({ kornak: withoutWatchdog }), /b: its required watchdog.*ENOENT/],
     ['is tagged', withB({ tags: { nofailover: true } }), /nofailover/],
     ['is not synchronous', withB({}, unlisted), /synchronous/],
   ])('%s', (_, facts, reason) => {

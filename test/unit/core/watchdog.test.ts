@@ -2,11 +2,18 @@
 // member may not lead without a required watchdog.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
+import { updateMemory } from '../../../src/core/decide/memory/update.ts';
+import { memberDataNow } from '../../../src/core/decide/questions/member-key/member-data.ts';
+import { isFailoverPossible, mayOthersLead } from '../../../src/core/decide/questions/members/could-lead.ts';
+import { whyNoPrimary } from '../../../src/core/explain/no-primary.ts';
+import { decodeMember, encodeMember } from '../../../src/core/layout/member-key.ts';
+import type { MemberData } from '../../../src/core/model/cluster.ts';
 import { NO_HEALTH } from '../../../src/core/model/health.ts';
 import type { Observation } from '../../../src/core/model/observation.ts';
 import type { WatchdogMode, WatchdogState } from '../../../src/core/model/watchdog.ts';
 import { resetByMs, watchdogTimeout } from '../../../src/core/settings/watchdog-timeout.ts';
 import {
+  at,
   configKey,
   down,
   held,
@@ -30,6 +37,35 @@ function seen(mode: WatchdogMode, more: Parameters<typeof observation>[0]): Obse
 
 const serving = memory({ servingTerm: 10, role: 'primary' });
 const kinds = (made: ReturnType<typeof decide>): readonly string[] => made.plan.steps.map(({ kind }) => kind);
+
+describe('a missing watchdog is published', () => {
+  const keyOf = (mode: WatchdogMode, watchdog: WatchdogState): MemberData => {
+    const { ctx } = updateMemory(seen(mode, { lease: { kind: 'none' }, postgres: standby(), watchdog }), memory());
+    return decodeMember(encodeMember(memberDataNow(ctx))).value;
+  };
+  const withB = (data: MemberData) => [
+    member('a', { role: 'primary' }),
+    member('b', { kornak: data.kornak, xlogLocation: at(100) }),
+  ];
+
+  test.each<[WatchdogMode, WatchdogState, boolean]>([
+    ['required', unusable, false],
+    ['required', { kind: 'idle' }, true],
+    ['automatic', unusable, true],
+  ])('the leader counts on a standby in mode %s whose device is %j: %s', (mode, watchdog, counts) => {
+    const cluster = { ...leaderView, members: withB(keyOf(mode, watchdog)) };
+    const { ctx } = updateMemory(seen('off', { cluster, postgres: primary() }), serving);
+    expect([isFailoverPossible(ctx), mayOthersLead(ctx)]).toEqual([counts, counts]);
+  });
+
+  test('it explains an outage, unless another member can lead', () => {
+    const members = withB(keyOf('required', unusable)).slice(1);
+    expect(whyNoPrimary(view({ members }))?.reason).toContain('/dev/watchdog');
+    expect(whyNoPrimary(view({ members: [...members, member('c', { xlogLocation: at(100) })] }))?.reason).not.toContain(
+      'watchdog',
+    );
+  });
+});
 
 describe('the timeout', () => {
   test.each([

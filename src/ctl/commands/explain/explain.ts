@@ -11,6 +11,7 @@ import {
 import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
 import { historyRow } from '../../../core/layout/history-key.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
+import { concernText } from '../../../core/model/fitness.ts';
 import { chainFields, chainLines } from './chain-lines.ts';
 import { eventFields, factsOf } from '../../../client/event-text.ts';
 import { noPrimaryLines } from '../../output/no-primary-lines.ts';
@@ -79,6 +80,7 @@ function linesOf(
   return [
     ...headline(cluster, view, change),
     ...outageLines(cluster, view, own),
+    ...view.members.flatMap(reloadLine),
     ...own.flatMap(failsafeLine),
     ...(isChain === true ? chainOrHistory(view, chain) : eventLines(change?.story ?? [])),
     ...(paused === undefined ? [] : [`${pausedLeaderText(paused)}.`, pauseAdvice(paused)]),
@@ -117,6 +119,11 @@ function outageLines(cluster: string, view: ClusterView, own: readonly MemberExp
       ...codeLines(it).map((line) => `  ${line}`),
     ]),
   ];
+}
+
+function reloadLine({ name, data }: Member): string | readonly [] {
+  const mistake = concernText(data, 'reload');
+  return mistake === undefined ? [] : `PostgreSQL on ${name} ignores every reload until this is corrected: ${mistake}`;
 }
 
 function failsafeLine({ name, failsafe }: MemberExplanation): string | readonly [] {

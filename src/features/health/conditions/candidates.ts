@@ -8,7 +8,7 @@ import { ctl } from '../fixes.ts';
 import { limitsOf, type Snapshot } from '../snapshot.ts';
 import { isBeingCreated, type MemberState, topologyOf } from '../topology.ts';
 import { replicaFailures } from './replication.ts';
-import { needsReindex } from '../../../core/model/fitness.ts';
+import { concernText, needsReindex } from '../../../core/model/fitness.ts';
 
 export const CANDIDATE_CONDITIONS = {
   no_candidate: {
@@ -67,6 +67,8 @@ function obstacleOf(
   const { name, lagBytes = 0, isStreaming } = replica;
   const isLagging = lagBytes > lagBytesMax;
   const members = view.members.filter((member) => member.name === name);
+  const watchdog = concernText(members[0]?.data, 'watchdog');
+  if (watchdog !== undefined) return `its required watchdog cannot be used: ${watchdog}`;
   const stall = members[0]?.data.kornak?.replayStall;
   if (isLagging && stall !== undefined) return `replay is ${stall}, and it is ${sizeText(lagBytes)} behind`;
   return contenders({

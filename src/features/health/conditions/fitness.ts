@@ -22,6 +22,18 @@ export const FITNESS_CONDITIONS = {
     hint: 'check that disk, and switch over if it belongs to the primary',
     detect: eachKey((name, key) => described(`a disk of ${name} is unhealthy`, concernText(key, 'tablespace'))),
   },
+  reloads_ignored: {
+    title: 'PostgreSQL ignores reloads',
+    severity: 'critical',
+    about: 'member',
+    hint: 'correct that file; the agent then continues by itself',
+    detect: eachKey((name, key, isPrimary) => {
+      const loss = isPrimary
+        ? 'change its synchronous standbys, and commits hang if one fails'
+        : 'vote, be promoted or follow a new primary';
+      return described(`PostgreSQL ignores every reload on ${name}, which cannot ${loss}`, concernText(key, 'reload'));
+    }),
+  },
   primary_incompatible: {
     title: 'primary does not match its data',
     severity: 'critical',

@@ -1,5 +1,6 @@
 // Every replica streams, keeps up, and protects commits as configured.
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
+import { concernText } from '../../../core/model/fitness.ts';
 import { flagOf } from '../../../core/model/tags.ts';
 import { durationText, sizeText } from '../../../core/model/units.ts';
 import { type Conditions, eachState, type Fix, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
@@ -116,18 +117,24 @@ function fewerStandbysThan(limit: number, snapshot: Snapshot): Symptoms {
   if (synchronousMode === 'off' || standbyCluster !== undefined) return [];
   if (count === undefined) return undefined;
   if (count >= Math.min(limit, wanted)) return [];
-  const effect = isStrict(snapshot) ? 'commits are blocked' : 'commits are stored only on the primary';
   return [
     {
       id: 'sync-degraded',
       topic: 'synchronous standbys',
-      causes: replicaFailures(snapshot),
-      summary: `${leader} has ${count} of ${wanted} synchronous standbys${count === 0 ? `; ${effect}` : ''}`,
+      causes: [`reloads_ignored/${leader}`, ...replicaFailures(snapshot)],
+      summary: `${leader} has ${count} of ${wanted} synchronous standbys${count === 0 ? `; ${effectOfNone(snapshot)}` : ''}`,
       evidence: [`synchronous_node_count is ${wanted}, and synchronous_mode_strict is ${synchronousModeStrict}`],
       fix: 'Start or repair the replicas, and check that they are not tagged nosync. If the cluster has too few, lower synchronous_node_count.',
       commands: [ctl('list', snapshot.cluster)],
     },
   ];
+}
+
+function effectOfNone(snapshot: Snapshot): string {
+  if (isStrict(snapshot)) return 'commits are blocked';
+  return concernText(snapshot.view && leaderMember(snapshot.view)?.data, 'reload') === undefined
+    ? 'commits are stored only on the primary'
+    : 'commits may hang, because PostgreSQL ignores every reload';
 }
 
 /** Only the primary sees its sessions. It keeps the other members from resolving the alert. */

@@ -16,6 +16,7 @@ import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import { leadsStandby } from '../../context/standby-cluster.ts';
 import { boundByStartMs } from '../election/grants.ts';
+import { watchdogLacks } from '../lease/watchdog.ts';
 import { isLeavingSync } from '../members/sync-standbys.ts';
 import { fitnessReport } from '../server/own-fitness.ts';
 import { checkReport } from '../server/successor-check.ts';
@@ -144,7 +145,7 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...(unfenced === 0 ? {} : { unfenced }),
     ...(boundByStartMs(ctx) === undefined ? {} : { bound: true }),
     ...(ctx.standby?.replayStall && { replayStall: ctx.standby.replayStall }),
-    ...fitnessReport(ctx),
+    ...fitnessReport(ctx, watchdogLacks(ctx)),
     ...checkReport(ctx),
     ...streamOfRejected(ctx),
     ...resignationOf(ctx),

@@ -2,8 +2,8 @@
 import { reindexBar } from '../../../election/reindex-bar.ts';
 import { bytesBehind, clusterTimeline } from '../../../election/remembered.ts';
 import { containsName, syncSetOf } from '../../../election/sync-set.ts';
-import type { ClusterView, Member } from '../../../model/cluster.ts';
-import { drawbackOf, needsReindex } from '../../../model/fitness.ts';
+import type { ClusterView, Member, MemberData } from '../../../model/cluster.ts';
+import { drawbackOf, lacksWatchdog, needsReindex } from '../../../model/fitness.ts';
 import { LSN_ZERO, type WalPosition } from '../../../model/lsn.ts';
 import type { Unfit } from '../../../model/memory/server.ts';
 import { known } from '../../../model/seen.ts';
@@ -27,8 +27,12 @@ function isClose(ctx: Context, name: string): boolean {
   // With synchronous replication, /sync decides which members may take over, whatever their positions.
   if (view === undefined || status?.receivedLsn === undefined || view.sync.value.leader !== undefined) return false;
   const data = memberOf(ctx, name)?.data;
-  if (isNeverLeader(tagsOf(ctx, name)) || needsReindex(data) || data?.kornak?.unfit !== undefined) return false;
+  if (isNeverLeader(tagsOf(ctx, name)) || reportsObstacle(data)) return false;
   return isWithinLag(ctx, view, { timeline: status.timeline, lsn: status.receivedLsn });
+}
+
+function reportsObstacle(data: MemberData | undefined): boolean {
+  return needsReindex(data) || lacksWatchdog(data) || data?.kornak?.unfit !== undefined;
 }
 
 /** The other running members, whose positions are worth requesting. */
@@ -69,7 +73,7 @@ function isUp({ sync }: ClusterView, { name, data: { state, xlogLocation } }: Me
 function couldLead(ctx: Context, view: ClusterView, member: Member): boolean {
   const { name, data } = member;
   if (name === ctx.me || !isUp(view, member) || ['primary', 'uninitialized'].includes(data.role)) return false;
-  if (isNeverLeader(data.tags) || needsReindex(data) || data.kornak?.unfit !== undefined) return false;
+  if (isNeverLeader(data.tags) || reportsObstacle(data)) return false;
   if (syncSetOf(view).length > 0 || streamsClosely(ctx, view, name)) return true;
   return isWithinLag(ctx, view, { timeline: data.timeline, lsn: data.xlogLocation });
 }
@@ -110,6 +114,7 @@ export function mayOthersLead({ view, me }: Context): boolean {
       name !== me &&
       data.state === 'running' &&
       !isNeverLeader(data.tags) &&
+      !lacksWatchdog(data) &&
       reindexBar(view, name, data) === undefined &&
       (syncSet.length === 0 || containsName(syncSet, name) || view.failover.value?.candidate === name),
   );

@@ -67,13 +67,17 @@ export function needsRestart(ctx: Context): boolean {
 }
 
 /** The fields for this member's key. */
-export function fitnessReport(ctx: Context): Pick<KornakCapabilities, 'concerns' | 'refusedLogins' | 'sortLibraries'> {
+export function fitnessReport(
+  ctx: Context,
+  watchdogLack: string | undefined,
+): Pick<KornakCapabilities, 'concerns' | 'refusedLogins' | 'sortLibraries'> {
   const { concerns: lesser = [], refusedLogins = [], sortLibraries = {} } = ctx.obs.postgres.fitness ?? {};
   const concerns = [
     ...concernOf('files', lostFilesText(ctx)),
     ...concernOf('volume', missingVolume(ctx)),
     ...concernOf(hasMachineFault(ctx) ? 'machine' : 'sessions', lastingSessionFault(ctx)),
     ...concernOf('restarted', ctx.nowMs < ctx.mem.restartAgainMs ? 'its shared memory was removed' : undefined),
+    ...concernOf('watchdog', watchdogLack),
     ...lesser,
   ];
   return {
