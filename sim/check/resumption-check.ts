@@ -86,7 +86,8 @@ export class ResumptionCheck {
     if (kind === 'start') repair();
     for (const member of members)
       if (kind === 'untag' && member.name === name) member.tags = { ...member.tags, nofailover: false };
-    if (kind !== 'promote') return;
+    // The absent members are gone for good, and for that case the plan names the forced failover.
+    if (kind !== 'promote' && kind !== 'await') return;
     checker.forcedCandidates.add(name);
     operator.failoverTo(name);
   }

@@ -29,6 +29,8 @@ function noteOtherFiles({ disk }: PgHost, watched: PgServer): void {
   if (disk.files?.backupLabel === true || disk.lostFiles === REPLACED) disk.lostFiles = REPLACED;
   else disk.lostFiles = disk.files === undefined ? ALL_GONE : BASE_GONE;
   disk.lostCopy = watched.files;
+  // Without `base`, the server still writes to the same pg_wal.
+  if (disk.lostFiles === BASE_GONE && disk.files !== undefined) disk.files.log = watched.files.log;
 }
 
 /** The record ends if pg_control is not the file that the server left behind. The return of `base` alone does not end it. */
