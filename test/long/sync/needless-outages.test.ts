@@ -66,6 +66,14 @@ test('one deleted database does not keep the others down', async () => {
   expect(await writer.lost(), LOST_COMMIT).toEqual([]);
 });
 
+test('a primary that has lost a database keeps its lock through a restart', async () => {
+  const cluster = await ownCluster(TAGGED_PAIR);
+  const { leader } = await withoutDatabase(cluster);
+  expect(await cluster.ctl('restart', cluster.scope, 'a', '--force')).toMatchObject({ code: 0 });
+  await cluster.healthy(90_000);
+  expect(await leader.log()).not.toContain('not renewing the leader lease');
+});
+
 test('a primary that has lost a database is cloned again once that is dropped', async () => {
   const cluster = await ownCluster(TAGGED_PAIR);
   const { leader, replica } = await withoutDatabase(cluster);
@@ -94,7 +102,7 @@ test('while the replica is absent, the command that recover --plan prints ends t
   leader.start();
   const command = await until('the plan has a command', async () => {
     const { stdout } = await cluster.ctl('recover', '--plan');
-    return stdout.includes('a has lost files') ? /run: kornakctl (failover .*)/.exec(stdout)?.[1] : undefined;
+    return stdout.includes('a has lost files') ? /"kornakctl (failover [^"]*)"/.exec(stdout)?.[1] : undefined;
   });
   expect(await leader.postgresPids()).toEqual([]);
   expect(await cluster.ctl(...command.split(' '))).toMatchObject({ code: 0 });

@@ -92,6 +92,13 @@ describe('a server that has lost files', () => {
     expect(withStandbyAt(2000)).toEqual(['fence']);
   });
 
+  test('does not resign in the middle of a restart', () => {
+    const stopped = { ...down(), lostFiles: { ...DELETED, isOneDatabase: true } } as const;
+    const job = runningJob({ kind: 'restart' } as never);
+    expect(lead(stopped, synchronous('a', []), {}, { job }).memory.yielding).toBeUndefined();
+    expect(lead(stopped, synchronous('a', [])).memory.yielding).toBeDefined();
+  });
+
   test('is not started to vote in a manual failover to another member', () => {
     const vacant = {
       ...cluster,
@@ -111,6 +118,7 @@ describe('a server that has lost files', () => {
     const server = { ...down({}, true), lostFiles: DELETED };
     const waiting = decide(observation({ postgres: server, cluster: { ...cluster, leader: undefined } }), memory());
     expect([waiting.rule, jobOf(waiting)]).toEqual(['K40', undefined]);
+    expect(waiting.why).toContain('waiting up to 300 s');
     const replaced = observation({ postgres: server, cluster: synchronous('b', ['c']) });
     const doomed = decide(replaced, memory());
     expect([doomed.rule, jobOf(decide(replaced, doomed.memory))]).toMatchObject(['K30', { kind: 'recordDivergence' }]);
@@ -160,10 +168,10 @@ describe('a server that has lost files', () => {
       }).toEqual({ oneIntact: true, bothIntact: false, oneAbsent: false });
     });
 
-    test('waits for every replica that may exist in asynchronous mode', () => {
-      const startsWith = (others: readonly Member[], retainSlots: readonly string[], use_slots = true) => {
+    test('waits for every replica that may have data in asynchronous mode', () => {
+      const startsWith = (others: readonly Member[], retainSlots: readonly string[]) => {
         const { sync, status } = view();
-        const keys = { sync, status: { ...status, retainSlots }, config: configKey({ postgresql: { use_slots } }) };
+        const keys = { sync, status: { ...status, retainSlots }, config: configKey({}) };
         return starts(others, DELETED, {}, keys);
       };
       expect({
@@ -171,8 +179,8 @@ describe('a server that has lost files', () => {
         tagged: startsWith([tagged], ['a', 'b']),
         running: startsWith([reporting('b')], []),
         absent: startsWith([], ['a', 'b']),
-        unrecorded: startsWith([], [], false),
-      }).toEqual({ alone: true, tagged: true, running: false, absent: false, unrecorded: false });
+        empty: startsWith([reporting('b', {}, { role: 'uninitialized' })], ['a', 'b']),
+      }).toEqual({ alone: true, tagged: true, running: false, absent: false, empty: true });
     });
 
     test.for([

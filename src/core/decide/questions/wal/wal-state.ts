@@ -46,26 +46,24 @@ export function lossWaitMs(ctx: Context): number {
  */
 function mightOthersTakeOver(ctx: Context, view: ClusterView): boolean {
   const syncSet = syncSetOf(view);
-  const names = syncSet.length > 0 ? syncSet : [...view.members.map(({ name }) => name), ...absentMembers(ctx, view)];
-  const others = names.filter((name) => !containsName([ctx.me], name));
-  // Without slots, an asynchronous cluster may have no record of an absent member.
-  if (others.length === 0) return syncSet.length === 0 && !ctx.config.useSlots;
-  const intact = others
+  const withData = view.members.filter(({ data }) => data.role !== 'uninitialized').map(({ name }) => name);
+  const intact = (syncSet.length > 0 ? syncSet : [...withData, ...absentMembers(ctx, view)])
+    .filter((name) => !containsName([ctx.me], name))
     .map((name) => view.members.find((member) => containsName([name], member.name))?.data)
     .filter((data) => !hasLostFiles(data));
   return intact.length > view.sync.value.quorum && intact.some((data) => !isNeverLeader(data?.tags));
 }
 
 /**
- * Whether a member that has lost files may start on what is there now. Nothing proves that those are the right files, so other
- * members go first. They get at least `ttl`, because both other settings may be 0.
+ * How long the cluster must be without a leader before a member that has lost files starts on what is there now. Nothing proves that
+ * those are the right files, so other members go first. They get at least `ttl`, because both other settings may be 0.
  */
-export function mayStartAfterLostFiles(ctx: Context): boolean {
-  const { obs, view, config, mem, nowMs } = ctx;
+export function lostFilesWaitMs(ctx: Context): number {
+  const { obs, view, config, leader } = ctx;
   const { isIncomplete, isReplaced } = obs.postgres.lostFiles ?? {};
-  if (isIncomplete === true || isReplaced === true || view === undefined || ctx.leader !== undefined) return false;
-  const waitMs = Math.max(config.lastLeaderWaitMs ?? config.primaryStartTimeoutMs, config.ttlMs);
-  return !mightOthersTakeOver(ctx, view) || nowMs - (mem.candidateSinceMs ?? nowMs) >= waitMs;
+  if (isIncomplete === true || isReplaced === true || view === undefined || leader !== undefined) return Infinity;
+  if (!mightOthersTakeOver(ctx, view)) return 0;
+  return Math.max(config.lastLeaderWaitMs ?? config.primaryStartTimeoutMs, config.ttlMs);
 }
 
 /** This member lost WAL as the primary, and no other member has taken over in time. */

@@ -28,6 +28,8 @@ export function killServer(ctx: Context): Ruling | undefined {
   const { mem, obs, nowMs } = ctx;
   const problem = lostFilesProblem(ctx);
   if (problem === undefined || ctx.paused || mayKeepRunning(ctx)) return undefined;
+  // A leader that resigned in the middle of a restart would lose its lease after the start. If the restart fails, it resigns then.
+  if (obs.postgres.postmaster === undefined && obs.job?.job.kind === 'restart') return undefined;
   const why = problem.message;
   const memory = resignation(ctx, why);
   const event = { kind: 'member.unfit', text: `${ctx.me}: ${why}`, level: 'ERROR', problem } as const;

@@ -23,7 +23,7 @@ import {
   isKeptAhead,
   lossProblem,
   lossWaitMs,
-  mayStartAfterLostFiles,
+  lostFilesWaitMs,
 } from '../../questions/wal/wal-state.ts';
 
 function keptAhead(ctx: Context): Ruling {
@@ -93,14 +93,20 @@ function recovers(job: Job | undefined): boolean {
 }
 
 /**
- * A manual failover may need the vote of a member that lost WAL. A member that lost files starts only for a failover to itself, because
- * a start ends the record of the loss, and its vote says nothing.
+ * A manual failover may need the vote of a member that lost WAL. It starts a member that lost files only as its candidate, because a
+ * start ends the record of the loss, and that member's vote says nothing.
  */
 function isWaitOver(ctx: Context): boolean {
-  if (ctx.held !== undefined) return true;
-  const candidate = forcedCandidate(ctx.view);
-  if (ctx.mem.walLoss === undefined) return candidate === ctx.me || mayStartAfterLostFiles(ctx);
-  return candidate !== undefined || lossWaitMs(ctx) === 0;
+  const { held, view, mem, me, nowMs } = ctx;
+  if (held !== undefined) return true;
+  if (mem.walLoss !== undefined) return forcedCandidate(view) !== undefined || lossWaitMs(ctx) === 0;
+  return forcedCandidate(view) === me || nowMs - (mem.candidateSinceMs ?? nowMs) >= lostFilesWaitMs(ctx);
+}
+
+function whyDown(ctx: Context, { message }: Problem): string {
+  const waitMs = ctx.mem.walLoss === undefined ? lostFilesWaitMs(ctx) : Infinity;
+  if (waitMs === 0 || waitMs === Infinity) return message;
+  return `${message}; waiting up to ${waitMs / 1000} s for another member to take over, and then starting on the files that are there now`;
 }
 
 /** Rule K40. While the server stays down, pg_control lets a restarted agent find the same proof. */
@@ -110,7 +116,7 @@ export function stayDown(ctx: Context, laterRules: LaterRules): Ruling | undefin
   const job = nextJob(ctx, laterRules);
   if (!recovers(job)) return undefined;
   if (isWaitOver(ctx) && job?.kind === 'startStandby' && job.follow === undefined) return undefined;
-  return { ...asError(problem), wakeInMs: LIMITS.primaryQuietMs };
+  return { ...asError(problem), why: whyDown(ctx, problem), wakeInMs: LIMITS.primaryQuietMs };
 }
 
 function isDownAfterCrash(ctx: Context): boolean {
