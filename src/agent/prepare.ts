@@ -1,10 +1,10 @@
 import { existsSync, rmSync } from 'node:fs';
-import { checkEnvironment } from '../config/checks/check-environment.ts';
+import { checkEnvironment, type UnfinishedMark } from '../config/checks/check-environment.ts';
 import { findBinDir } from '../config/checks/find-bin-dir.ts';
 import { type Finding, finding } from '../config/finding.ts';
 import type { LocalConfig } from '../config/local-config.ts';
 import { assertNoPendingRestore, assertRecoverable } from '../postgres/access/conf/pending-restore.ts';
-import { mayLackVersion, unfinishedWork } from '../postgres/access/data/unfinished-mark.ts';
+import { mayLackVersion, otherMarkedDirectory, unfinishedWork } from '../postgres/access/data/unfinished-mark.ts';
 import { JobFailure } from '../postgres/access/base/job-failure.ts';
 import { postmasterAtWork } from '../postgres/access/processes/find-postmaster.ts';
 import { bootstrapErrors } from '../config/sections/bootstrap.ts';
@@ -40,12 +40,12 @@ export async function prepare({ config, place }: LoadedConfig, cluster: ClusterA
   // Lock first. A second agent would otherwise report ports in use, which hides the real cause.
   if (!isNew) lockDataDir(stateDir, dataDir);
   await requireOversight(dataDir);
-  const isUnfinished = await hasUnfinishedWork(config);
+  const mark = await readUnfinishedMark(config);
   const found = await checkEnvironment(config, {
     env: process.env,
     isStrict: false,
     ignoresPorts: false,
-    isUnfinished,
+    mark,
     place,
   });
   if (found.some(({ severity }) => severity === 'error')) throw refusalFor(found);
@@ -66,8 +66,13 @@ export async function prepare({ config, place }: LoadedConfig, cluster: ClusterA
 }
 
 /** A marker that this user cannot read proves nothing. */
-export function hasUnfinishedWork(config: LocalConfig): Promise<boolean> {
-  return mayLackVersion({ dataDir: config.postgresql.dataDir, stateDir: stateDirOf(config) }).catch(() => false);
+export async function readUnfinishedMark(config: LocalConfig): Promise<UnfinishedMark> {
+  const where = { dataDir: config.postgresql.dataDir, stateDir: stateDirOf(config) };
+  return {
+    mayLackFiles: await mayLackVersion(where).catch(() => false),
+    otherDirectory: await otherMarkedDirectory(where).catch(() => undefined),
+    stateDir: where.stateDir,
+  };
 }
 
 /** Before anything else is written to etcd or to the data directory. */

@@ -11,7 +11,7 @@ import { type ValidateArguments, validateConfig } from '../config/validate-confi
 import { yamlBlock } from '../config/yaml/yaml-text.ts';
 import { ServedAddress } from '../postgres/access/processes/served-address.ts';
 import type { Arguments } from './arguments.ts';
-import { hasUnfinishedWork } from './prepare.ts';
+import { readUnfinishedMark } from './prepare.ts';
 import { accountFor } from './run-as.ts';
 import { LiveConfig } from './settings/live-config.ts';
 import { tryLayers } from './settings/try-layers.ts';
@@ -29,7 +29,7 @@ export async function validate(wanted: Extract<Arguments, { kind: 'validate' }>)
 }
 
 export async function validated(wanted: Omit<ValidateArguments, 'env'>): Promise<Loaded> {
-  const loaded = await validateConfig({ ...wanted, env: process.env }, hasUnfinishedWork);
+  const loaded = await validateConfig({ ...wanted, env: process.env }, readUnfinishedMark);
   // If the parameters cannot be checked, the other findings already contain the cause.
   const ofParameters = await parameterFindings(loaded, wanted.isStrict ? 'error' : 'warning').catch(() => []);
   return { ...loaded, findings: [...loaded.findings, ...sharedFindings(loaded), ...ofParameters] };

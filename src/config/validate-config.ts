@@ -1,4 +1,4 @@
-import { checkEnvironment } from './checks/check-environment.ts';
+import { checkEnvironment, type UnfinishedMark } from './checks/check-environment.ts';
 import type { Environment } from './sources/environment.ts';
 import type { Finding } from './finding.ts';
 import { errorsFirst, type Loaded, loadAtStart } from './load.ts';
@@ -16,12 +16,12 @@ export interface ValidateArguments {
 /** Checks a configuration and this host, and returns all findings, errors first. Starts and changes nothing. */
 export async function validateConfig(
   args: ValidateArguments,
-  hasUnfinishedWork?: (config: LocalConfig) => Promise<boolean>,
+  readMark?: (config: LocalConfig) => Promise<UnfinishedMark>,
 ): Promise<Loaded> {
   const loaded = await loadAtStart(args.paths, args.env);
   const { config, findings, place } = loaded;
-  const isUnfinished = config && (await hasUnfinishedWork?.(config));
-  const observed = config === undefined ? [] : await checkEnvironment(config, { ...args, place, isUnfinished });
+  const mark = config && (await readMark?.(config));
+  const observed = config === undefined ? [] : await checkEnvironment(config, { ...args, place, mark });
   const all = [...observed, ...findings].map((found): Finding =>
     found.isTolerated || (args.isStrict && (found.kind === 'unknownKey' || found.kind === 'unknownSecurityKey'))
       ? { ...found, severity: 'error' }

@@ -9,14 +9,22 @@ import { errorCode, type Observed } from './observed.ts';
 import { type Finding, finding, type Location, type Path } from '../finding.ts';
 import type { LocalConfig } from '../local-config.ts';
 
+/** What the agent's marker of unfinished work says. */
+export interface UnfinishedMark {
+  /** The agent was filling a data directory, which may therefore lack any file. */
+  readonly mayLackFiles: boolean;
+  /** That directory, if it is not the configured one. */
+  readonly otherDirectory: string | undefined;
+  readonly stateDir: string;
+}
+
 export interface CheckOptions {
   readonly env: Environment;
   /** Report unreachable addresses, files and programs as errors instead of warnings. */
   readonly isStrict: boolean;
   /** Do not check whether the ports are free. */
   readonly ignoresPorts: boolean;
-  /** The agent's marker says that it was filling the data directory, which may therefore lack any file. */
-  readonly isUnfinished?: boolean | undefined;
+  readonly mark?: UnfinishedMark | undefined;
   readonly place: (path: Path) => Location | undefined;
 }
 
@@ -40,15 +48,18 @@ function isContent(name: string): boolean {
   return !name.startsWith('.') && name !== 'lost+found';
 }
 
-async function checkDataDirectory(
-  { postgresql }: LocalConfig,
-  { isUnfinished }: CheckOptions,
-): Promise<readonly Observed[]> {
+async function checkDataDirectory({ postgresql }: LocalConfig, { mark }: CheckOptions): Promise<readonly Observed[]> {
   const { dataDir } = postgresql;
   const at = { path: ['postgresql', 'data_dir'], value: dataDir, kind: 'unusableDataDirectory' } as const;
   try {
     const names = (await readdir(dataDir)).filter(isContent);
-    if (names.length === 0 || isUnfinished === true || (await dataDirectoryMajor(dataDir)) !== undefined) return [];
+    if (names.length === 0) return [];
+    if (mark?.otherDirectory !== undefined) {
+      const reason = `is not empty, and the agent has unfinished work in another directory, ${mark.otherDirectory}`;
+      const remedy = `choose that directory or an empty one; if these files are a complete copy that did not come from there, remove ${mark.stateDir}/unfinished`;
+      return [{ ...at, reason, remedy, severity: 'error' }];
+    }
+    if (mark?.mayLackFiles === true || (await dataDirectoryMajor(dataDir)) !== undefined) return [];
     const remedy = 'choose an empty directory, or move its contents elsewhere';
     return [{ ...at, reason: 'is not empty and is not a PostgreSQL data directory', remedy, severity: 'error' }];
   } catch (thrown) {

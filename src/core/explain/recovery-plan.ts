@@ -47,7 +47,7 @@ export interface RecoveryPlan {
   readonly missing: string | undefined;
   /** The member that could lead with possible data loss, and what would be lost. */
   readonly fallback: { readonly name: string; readonly price: string } | undefined;
-  /** The absent members that may be intact, if `fallback` has lost files or is an older copy. Its promotion would overwrite them. */
+  /** The absent members that may be intact, if `fallback` has lost files or WAL, as an older copy has. Its promotion would overwrite them. */
   readonly unseen?: readonly string[];
   /** The best member that only its tags exclude, if no other has intact data, and what its promotion might lose. */
   readonly tagged?: { readonly name: string; readonly price: string | undefined } | undefined;

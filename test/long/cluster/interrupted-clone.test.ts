@@ -24,6 +24,10 @@ test('it copies again if it has its marker, and keeps the files that are not its
 
   shell('echo clone > "$0.kornak/unfinished"');
   expect(await validate()).toMatchObject({ code: 0 });
+
+  shell('echo path-v1 /former > "$0.kornak/unfinished-path"; echo 15 > "$0/PG_VERSION"');
+  expect(await validate()).toMatchObject({ code: 1, stderr: expect.stringMatching(/KN3302[^]*\/former/) });
+  shell('echo path-v1 "$(realpath "$0")" > "$0.kornak/unfinished-path"; : > "$0/PG_VERSION"');
   b.start();
   await cluster.streaming();
   const home = dirname(b.dataDir);

@@ -9,7 +9,7 @@ import {
   markKept,
   markMoving,
   markUnfinished,
-  mayLackVersion,
+  otherMarkedDirectory,
 } from '../../../src/postgres/access/data/unfinished-mark.ts';
 import { keepUnknownFiles } from '../../../src/postgres/jobs/directories/unknown-files.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
@@ -79,7 +79,7 @@ test('a marker of an earlier release has no path, and covers the configured dire
   const { options, write, kept } = member();
   write(...HALF_COPY, 'data/letter.txt', 'state/unfinished');
   writeFileSync(join(options.stateDir, 'unfinished'), 'clone\n');
-  expect(await mayLackVersion(options)).toBe(true);
+  expect(await otherMarkedDirectory(options)).toBeUndefined();
   expect(await kept()).toEqual(['data/letter.txt']);
 });
 
@@ -88,7 +88,7 @@ test('a marker covers its directory under another name too', async () => {
   write(...HALF_COPY);
   symlinkSync(options.dataDir, join(home, 'link'));
   await markUnfinished({ ...options, dataDir: join(home, 'link') }, 'clone');
-  expect(await mayLackVersion(options)).toBe(true);
+  expect(await otherMarkedDirectory(options)).toBeUndefined();
   expect(await kept()).toEqual([]);
 });
 
@@ -97,8 +97,15 @@ test('a marker for another data directory covers only the recorded tablespaces',
   await markUnfinished({ ...options, dataDir: join(home, 'former') }, 'clone');
   writeFileSync(join(options.stateDir, 'clone-tablespaces'), join(home, 'space'));
   write('data/PG_VERSION', 'data/base/5/1259', 'space/PG_15_202209061/5/16385', 'space/exports/a.csv');
-  expect(await mayLackVersion(options)).toBe(false);
+  expect(await otherMarkedDirectory(options)).toBe(join(home, 'former'));
   expect(await kept()).toEqual(['data/PG_VERSION', 'data/base', 'space/exports']);
+});
+
+test('the path of a marker that was removed by hand does not count', async () => {
+  const { home, options } = member();
+  await markUnfinished({ ...options, dataDir: join(home, 'former') }, 'clone');
+  rmSync(join(options.stateDir, 'unfinished'));
+  expect(await otherMarkedDirectory(options)).toBeUndefined();
 });
 
 test('a marker that is restored after a failed move has its own path again', async () => {
@@ -106,7 +113,7 @@ test('a marker that is restored after a failed move has its own path again', asy
   await markUnfinished({ ...options, dataDir: join(home, 'former') }, 'clone');
   const restore = await markMoving(options, '.diverged');
   await restore();
-  expect(await mayLackVersion(options)).toBe(false);
+  expect(await otherMarkedDirectory(options)).toBe(join(home, 'former'));
 });
 
 test('old data that was given up is not kept, but a file that was added later is', async () => {

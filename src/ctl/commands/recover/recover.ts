@@ -97,7 +97,7 @@ function failoverCommand(cluster: string, member: string): string {
 function bringBackText(cluster: string, candidate: string, unseen: readonly string[]): string {
   const names = unseen.join(', ');
   return [
-    `Bring back ${names}, which may have the data that ${candidate} has lost. Start the machine and its agent, and run this command again.`,
+    `Bring back ${names}, which may have the data that ${candidate} has lost. When every member answers, run this command again.`,
     `Only if ${names} ${unseen.length === 1 ? 'is' : 'are'} gone for good, promote ${candidate} with "${failoverCommand(cluster, candidate)}".`,
     `If ${names} returned after that, the data there would be overwritten with the data of ${candidate}.`,
   ].join('\n');

@@ -38,7 +38,7 @@ export const MEMBER_CONDITIONS = {
     severity: 'critical',
     about: 'member',
     ids: ['postgres-down'],
-    hint: 'check the disks of that host, and switch over if it has not failed over by itself',
+    hint: 'if that host lacks processes or memory, raise the limit or reduce the connections; otherwise check its disks, and switch over if it has not failed over by itself',
     hurtsClients: true,
     heldWith: 'no_primary',
     detect: eachState(({ name, state }, snapshot) => {

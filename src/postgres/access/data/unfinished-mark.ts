@@ -27,6 +27,7 @@ export interface KeptData {
 const KEPT_FORMAT = 'kept-v1';
 /** Counts as an interrupted rewind, so the half-moved cluster is never started. */
 const MOVE_FORMAT = 'move-v1';
+const PATH_FORMAT = 'path-v1';
 
 /** Marks work that leaves the data directory unusable if it is interrupted. Returns how to restore the previous marker. */
 export function markUnfinished(options: Place, work: UnfinishedWork): Promise<() => Promise<void>> {
@@ -92,13 +93,14 @@ export async function isMarkOutdated(options: Place): Promise<boolean> {
 }
 
 function pathText({ dataDir }: Pick<Place, 'dataDir'>): string {
-  return `path-v1 ${realPath(dataDir)}\n`;
+  return `${PATH_FORMAT} ${realPath(dataDir)}\n`;
 }
 
-/** Whether `data_dir` has changed since the marker was written. A marker without a path covers the configured directory. */
-async function marksOtherDirectory(options: Pick<Place, 'dataDir' | 'stateDir'>): Promise<boolean> {
-  const path = await readIfPresent(markedPathOf(options));
-  return path !== undefined && path !== pathText(options);
+/** The directory that the marker was written for, if that is not the configured one. A marker without a path covers that one. */
+export async function otherMarkedDirectory(options: Pick<Place, 'dataDir' | 'stateDir'>): Promise<string | undefined> {
+  const text = await readIfPresent(markedPathOf(options));
+  if (text === undefined || text === pathText(options) || !(await exists(markOf(options)))) return undefined;
+  return text.replace(`${PATH_FORMAT} `, '').trimEnd();
 }
 
 export type CopyMark =
@@ -114,7 +116,7 @@ export async function copyMark(options: Place): Promise<CopyMark | undefined> {
   const text = (await readIfPresent(markOf(options))) ?? '';
   const kept = keptFrom(text);
   if ((kept?.work ?? unfinishedFrom(text)) !== 'clone' || (await isMarkOutdated(options))) return undefined;
-  if (await marksOtherDirectory(options)) return { kind: 'elsewhere' };
+  if ((await otherMarkedDirectory(options)) !== undefined) return { kind: 'elsewhere' };
   const covered = await readIfPresent(coveredOf(options));
   if (kept === undefined && (covered ?? '') === '') return { kind: 'begun' };
   const { mtimeMs } = await stat(covered === undefined ? markOf(options) : coveredOf(options));
@@ -144,8 +146,7 @@ export async function unfinishedWork(options: Pick<PostgresOptions, 'stateDir'>)
 /** Whether the marked work explains a missing or empty PG_VERSION. pg_rewind overwrites that file, but never removes it. */
 export async function mayLackVersion(options: Pick<PostgresOptions, 'dataDir' | 'stateDir'>): Promise<boolean> {
   const text = await readIfPresent(markOf(options));
-  if (text === undefined || (await marksOtherDirectory(options))) return false;
-  return text.trim() !== 'rewind' || exists(join(options.dataDir, 'PG_VERSION'));
+  return text !== undefined && (text.trim() !== 'rewind' || (await exists(join(options.dataDir, 'PG_VERSION'))));
 }
 
 /** Parses the marker. An unknown one counts as a rewind, whose data is handled most carefully. */
