@@ -51,6 +51,13 @@ describe('a running standby on an older timeline than the leader', () => {
     expect(jobOf(decided(standby({ ...REPLAYING, upstream: { host, port: 5432 } })))?.kind).toBe('cutOff');
   });
 
+  test('stops streaming from the former leader before it follows', () => {
+    const upstream = { host: 'c', port: 5432 };
+    const receiver = { status: 'streaming', upstream, slot: 'a', timeline: 1 } as const;
+    expect(decided(standby({ upstream, receiver, receiverRuns: true })).rule).toBe('R20');
+    expect(decided(standby({ upstream })).rule).toBe('R40');
+  });
+
   test('has a paused replay resumed', () => {
     expect(decided(standby({ ...REPLAYING, replayPaused: true })).rule).toBe('R57');
   });

@@ -19,6 +19,11 @@ export function hasUncheckedWal(ctx: Context): boolean {
   return standby !== undefined && !standby.replayedAll && precedesLeader(ctx, standby.timeline);
 }
 
+/** WAL of an older timeline still arrives, and could pass the fork between R30's comparison and a change of the upstream. */
+export function receivesOlderTimeline(ctx: Context): boolean {
+  return ctx.standby?.receiver !== undefined && precedesLeader(ctx, ctx.standby.timeline);
+}
+
 /** The upstream for a start or a restart. pg_control shows how far a standby has replayed, but not what it has received. */
 export function upstreamForStart(ctx: Context): FollowTarget | undefined {
   const control = controlOf(ctx);

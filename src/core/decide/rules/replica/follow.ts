@@ -17,7 +17,7 @@ import { allowsHandover, deferralMs } from '../../questions/election/handover.ts
 import { expectsLockAfterCrash } from '../../questions/election/may-win.ts';
 import { isLeaderStandby, leaderLine } from '../../questions/replica/leader-line.ts';
 import { recordedHere } from '../../questions/replica/repair-source.ts';
-import { hasUncheckedWal } from '../../questions/replica/unchecked-wal.ts';
+import { hasUncheckedWal, receivesOlderTimeline } from '../../questions/replica/unchecked-wal.ts';
 import { type Following, following, targetToFollow } from '../../questions/replica/whom-to-follow.ts';
 import { dueOf } from '../../questions/switchover/due.ts';
 import { expectedStandbys } from '../../questions/switchover/next-standbys.ts';
@@ -93,7 +93,7 @@ export function leaveFormerLeader(ctx: Context): Ruling | undefined {
   if (it === undefined || it.standby.upstream === undefined) return undefined;
   const target = hasUncheckedWal(ctx) ? undefined : targetToFollow(ctx);
   if (target !== undefined && sameUpstream(it.standby.upstream, target.upstream)) return undefined;
-  if (leaderServes(ctx) && target !== undefined) return undefined;
+  if (leaderServes(ctx) && target !== undefined && !receivesOlderTimeline(ctx)) return undefined;
   return {
     why: reasonToCutOff(ctx, it.leader.name),
     steps: [startJob(ctx, { kind: 'cutOff', settings: settingsWith(ctx, undefined) }, LIMITS.cutOffMs)],
