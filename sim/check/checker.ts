@@ -327,12 +327,6 @@ export class Checker implements Witness {
       this.fail('I7', `${name} starts PostgreSQL after losing files, although ${rivals.join(', ')} might take over`);
   }
 
-  /** A server that has just lost a database may not have published that yet. */
-  copies({ host: source, hasLostDatabase }: PgServer, { name }: PgHost): void {
-    if (source.disk.lostFiles?.isOneDatabase === true && !hasLostDatabase)
-      this.fail('I7', `${name} is copied from a primary that is known to lack a database`);
-  }
-
   /** Any `quorum + 1` of the members in /sync must include one that has every acknowledged commit. */
   checkElectable(when: string): void {
     const { newest } = this;

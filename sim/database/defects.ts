@@ -14,10 +14,10 @@ export async function failStart(run: JobRun): Promise<JobOutcome> {
   return failed('the server exited while it started');
 }
 
-/** Reports a start on data that must not be started. The start ends the agent's record of lost files, unless that is about one database. */
+/** Reports a start on data that must not be started. The start ends the agent's record of lost files. */
 export function witnessStart(host: PgHost, witness: Witness): void {
   if (host.disk.lostFiles !== undefined) witness.startedWithoutFiles(host);
-  if (host.disk.lostFiles?.isOneDatabase !== true) host.disk.lostFiles = undefined;
+  host.disk.lostFiles = undefined;
   if (host.disk.isTorn) witness.startedTorn(host);
 }
 

@@ -48,10 +48,8 @@ export interface ClusterFiles {
   garbledFrom?: WalEnd | undefined;
   /** Files that recovery needs are missing, so no server starts on this directory or on a copy of it. */
   isIncomplete?: boolean;
-  /** They were renamed rather than deleted. */
-  wasRenamed?: boolean;
   /** The directory of a database is missing, which does not prevent a start. An agent notices that only on a running primary. */
-  lacksDatabase?: 'unnoticed' | 'noticed' | undefined;
+  lacksDatabase?: true | undefined;
   /** Its pages have no checksums. */
   lacksChecksums?: boolean;
   /** The agent has found that the primary went backwards. */
@@ -104,7 +102,6 @@ export interface Disk {
   lostFiles?: LostFiles | undefined;
   /** The files that the record describes. It ends if they return. */
   lostCopy?: ClusterFiles | undefined;
-  filesAwaitedUntilMs?: number;
   /** How long a clone takes over this machine's slow link. */
   slowCloneMs?: number;
 }

@@ -23,7 +23,6 @@ export async function clone(job: JobOf<'clone'>, run: JobRun, place: JobPlace): 
   if (job.from === undefined) return failed('there are no backups');
   const source = reach(job.from, place);
   if (source === undefined) return failed('could not connect to the source');
-  world.witness.copies(source, host);
   begin(host, world, 'clone');
   source.forceCheckpoint();
   const steps = 4;
@@ -62,7 +61,6 @@ export async function rewind(job: JobOf<'rewind'>, run: JobRun, place: JobPlace)
   if (refusal !== undefined) return refusal;
   if (!(await run.pass(world.chance.between(50, 400)))) return run.end();
   if (!needsRewind(source.log(), files.log)) return DONE;
-  world.witness.copies(source, host);
   world.trace.note(host.name, () => `rewinds; discards its WAL at ${walEndToText(files.log)}`);
   world.witness.rejoins(host);
   world.witness.discardsWal(host, files.log);

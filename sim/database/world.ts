@@ -144,8 +144,6 @@ export interface Witness {
   startedTorn(host: PgHost): void;
   /** A server was started on a directory that its agent knows to have lost files. */
   startedWithoutFiles(host: PgHost): void;
-  /** A clone or a rewind begins. */
-  copies(source: PgServer, host: PgHost): void;
   /** The agent shuts down a server. */
   stops(server: PgServer): void;
   /** A data directory is rewound, or streams from a primary. */

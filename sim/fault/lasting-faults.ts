@@ -77,7 +77,7 @@ function deleteDatabase({ cluster, victim: { host } }: Scene): Undo {
   const { server } = host;
   if (server === undefined) return undefined;
   const { files, startedAtMs } = server;
-  files.lacksDatabase ??= 'unnoticed';
+  files.lacksDatabase = true;
   server.hasLostDatabase = server.role === 'primary';
   cluster.checker.replaced(host);
   return () => {
