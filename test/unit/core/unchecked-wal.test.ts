@@ -86,6 +86,8 @@ describe('a stopped member', () => {
   const replayedTo = (timeline: number): LocalPostgres =>
     down({ state: 'in archive recovery', minRecoveryEndLsn: at(900), minRecoveryEndTimeline: timeline }, true);
   const FOLLOWING = { kind: 'startStandby', follow: { member: 'b' } };
+  const STARTING = { ...replayedTo(1), postmaster: { pid: 42, startTicks: 1 }, starting: true };
+  const STUCK = { role: 'replica', startingSinceMs: NOW_MS - 30_000 } as const;
   const ALONE = { kind: 'startStandby', follow: undefined };
 
   test('starts without an upstream if it may have received WAL beyond the fork', () => {
@@ -101,9 +103,19 @@ describe('a stopped member', () => {
     expect(jobOf(decided(stopped))).toMatchObject(FOLLOWING);
   });
 
+  test('leaves /sync before it is given an upstream to finish starting', () => {
+    const listed = {
+      ...cluster,
+      config: configKey({ synchronous_mode: true }),
+      sync: { value: { leader: 'b', voters: ['a'], quorum: 0 }, revision: 12 },
+    };
+    const decision = decide(observation({ postgres: STARTING, cluster: listed }), memory(STUCK));
+    expect([decision.rule, jobOf(decision), decision.memory.stuckStartTerm]).toEqual(['D70', undefined, undefined]);
+    expect(decision.plan.publish?.tags).toMatchObject({ nosync: true });
+  });
+
   test('starts with an upstream once it could not finish starting without one in this term', () => {
-    const starting = { ...replayedTo(1), postmaster: { pid: 42, startTicks: 1 }, starting: true };
-    const stuck = decided(starting, { role: 'replica', startingSinceMs: NOW_MS - 30_000 });
+    const stuck = decided(STARTING, STUCK);
     expect(jobOf(stuck)?.kind).toBe('stop');
     expect(jobOf(decided(replayedTo(1), stuck.memory))).toMatchObject(FOLLOWING);
     expect(jobOf(decided(replayedTo(1), { stuckStartTerm: 1 }))).toMatchObject(ALONE);

@@ -1,4 +1,4 @@
-// Whether this member's WAL may have diverged from the leader's without R30 or D55 being able to tell yet.
+// Whether this member's WAL may have diverged from the leader's, and has not been compared with it yet.
 // I1, I2: such a member gets no upstream. A WAL receiver reports the end of its own WAL even if that has diverged, and the
 // primary then lets every commit below that position pass without a standby.
 import type { FollowTarget } from '../../../model/job.ts';
@@ -29,7 +29,7 @@ export function upstreamForStart(ctx: Context): FollowTarget | undefined {
   const control = controlOf(ctx);
   const end = control && localEndOf(control);
   const timeline = ctx.standby?.timeline ?? (end?.cleanPrimary === false ? end.position.timeline : undefined);
-  // A standby that could not finish starting has replayed all its WAL, and pg_control then shows whether it has diverged.
+  // A standby that could not finish starting has left /sync, so commits do not wait for it.
   const mayHaveDiverged =
     timeline !== undefined && precedesLeader(ctx, timeline) && ctx.mem.stuckStartTerm !== ctx.leader?.term;
   return mayHaveDiverged ? undefined : leaderToStartWith(ctx);

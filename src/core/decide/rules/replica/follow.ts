@@ -79,6 +79,8 @@ export function awaitPromotion(ctx: Context): Ruling | undefined {
 }
 
 function reasonToCutOff(ctx: Context, leader: string): string {
+  if (hasUncheckedWal(ctx))
+    return `removing the upstream until the local WAL has been compared with the timeline of leader ${leader}`;
   return isTagged(ctx, ctx.me, 'nostream')
     ? 'this member is tagged nostream; stopping the WAL receiver and using only the archive'
     : `${leader} is the new leader; disconnecting from the previous upstream`;
@@ -262,8 +264,10 @@ export function keepSlots(ctx: Context): Ruling | undefined {
 export function awaitLocalReplay(ctx: Context): Ruling | undefined {
   const it = following(ctx);
   if (it === undefined || !hasUncheckedWal(ctx)) return undefined;
+  const work =
+    it.standby.hasArchive === true ? 'replaying local WAL or waiting for restore_command' : 'replaying local WAL';
   return {
-    why: `replaying local WAL to check it against the timeline of leader ${it.leader.name} before streaming`,
+    why: `${work}; streaming starts once that WAL has been compared with the timeline of leader ${it.leader.name}`,
     wakeInMs: LIMITS.nudgeMs,
   };
 }

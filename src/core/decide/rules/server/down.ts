@@ -4,6 +4,7 @@ import type { Problem } from '../../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { isCrashed } from '../../../recovery/divergence.ts';
 import { healing } from '../../actions/healing.ts';
+import { leaveSyncForRepair } from '../../actions/leave-sync.ts';
 import { releaseStep } from '../../actions/release.ts';
 import { settingsGiven, settingsWith, syncNamesOfTerm } from '../../actions/settings.ts';
 import { disposalOf, recloneBroken } from '../../actions/unrewindable.ts';
@@ -14,6 +15,7 @@ import { isStandbyClusterTerm, remoteText } from '../../context/standby-cluster.
 import { allowsHandover } from '../../questions/election/handover.ts';
 import { isStartOverdue, startLimitText } from '../../questions/leader/start-overdue.ts';
 import { isFailoverPossible, mayOthersLead } from '../../questions/members/could-lead.ts';
+import { isVoter } from '../../questions/members/sync-standbys.ts';
 import { repairSource } from '../../questions/replica/repair-source.ts';
 import { upstreamForStart } from '../../questions/replica/unchecked-wal.ts';
 import { leaderToStartWith } from '../../questions/replica/whom-to-follow.ts';
@@ -188,7 +190,10 @@ export function restartStuckStandby(ctx: Context): Ruling | undefined {
   const leader = leaderToStartWith(ctx)?.member;
   if (leader === undefined || leader === ctx.mem.startedFollowing || isAdvancing(ctx)) return undefined;
   if (ctx.nowMs - (ctx.mem.startingSinceMs ?? ctx.nowMs) <= LIMITS.startAloneMs) return undefined;
-  const why = `PostgreSQL cannot finish starting without WAL from the new leader ${leader}; restarting it`;
+  const cause = `PostgreSQL cannot finish starting without WAL from the new leader ${leader}`;
+  // I6: it may only be waiting for its restore_command, with diverged WAL still to come.
+  if (isVoter(ctx) && upstreamForStart(ctx) === undefined) return leaveSyncForRepair(ctx, cause);
+  const why = `${cause}; restarting it`;
   return {
     why,
     steps: [startJob(ctx, { kind: 'stop', mode: 'fast', checkpointFirst: false, why }, LIMITS.stopMs)],
