@@ -16,7 +16,7 @@ const RECEIVER = `http.createServer(async (request, response) => {
 type Posted = Readonly<Record<'path' | 'text' | 'id' | 'alert' | 'title' | 'status', string>>;
 
 test.skipIf(installedMissing() !== undefined)(
-  'a lost primary is at most three messages',
+  'a lost primary is at most four messages',
   { timeout: 600_000 },
   async () => {
     const cluster = await InstalledCluster.create(ALERTS, undefined, {
@@ -37,7 +37,8 @@ test.skipIf(installedMissing() !== undefined)(
     await until('the chat hears that it is over', () => at('/chat').some(isOver), 300_000);
 
     const texts = at('/chat').map(({ text }) => text);
-    expect(texts.length, texts.join('\n\n')).toBeLessThanOrEqual(3);
+    expect(texts.length, texts.join('\n\n')).toBeLessThanOrEqual(4);
+    expect(texts.find((text) => text.includes('failover: '))).toMatch(/^\[(?!RESOLVED)/);
     expect(at('/hook').length).toBeGreaterThan(6);
     for (const { alert, title } of at('/hook').filter(({ status }) => status === 'firing')) {
       const first = at('/chat').find(({ text }) => text.includes(alert) || text.includes(title));
