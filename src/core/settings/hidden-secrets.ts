@@ -29,7 +29,7 @@ export function withoutLikelySecrets(document: SettingMap): SettingMap {
 }
 
 export function shownToViewers(value: string | number, path: readonly string[]): string | number {
-  if (LIKELY_SECRET_KEY.test(path.at(-1) ?? '')) return HIDDEN;
+  if (path.some((key) => LIKELY_SECRET_KEY.test(key))) return HIDDEN;
   return typeof value === 'string' ? withoutCurlPasswords(value).replaceAll(AFTER_KEY, `$1${HIDDEN}`) : value;
 }
 

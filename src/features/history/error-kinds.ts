@@ -93,18 +93,18 @@ const ERROR_KINDS = {
     hint: 'End the oldest transaction, and run VACUUM. "kornakctl doctor" names what holds it back.',
   },
   space: {
-    pattern: /^(could not |[\w()]+ failed).*No space left on device|^temporary file size exceeds/,
+    pattern: /^(could not |[\w()]+ failed).*No space left on device[^"]*$|^temporary file size exceeds/,
     reason: 'a disk was full, or temporary files reached temp_file_limit',
     hint: 'Run "kornakctl doctor" to see what uses the space.',
   },
   file: {
     pattern:
-      /^invalid page in block|^could not (read|write) blocks? |^(could not |[\w()]+ failed).*(Too many open files|Input\/output error)/,
+      /^invalid page in block|^could not (read|write) blocks? |^(could not |[\w()]+ failed).*(Too many open files|Input\/output error)[^"]*$/,
     reason: 'a file was damaged, or could not be read or written',
     hint: `Read the kernel's log, and run "kornakctl doctor".`,
   },
   memory: {
-    pattern: /^out of (shared )?memory|^(could not |[\w()]+ failed).*Cannot allocate memory/,
+    pattern: /^out of (shared )?memory|^(could not |[\w()]+ failed).*Cannot allocate memory[^"]*$/,
     reason: 'memory or the lock table ran out',
     hint: 'Look at work_mem, and for a transaction that locks thousands of tables or partitions.',
   },

@@ -170,11 +170,9 @@ describeVersions([13, 15, 18], 'PostgreSQL %i', (version) => {
 
       const texts = [...fc.sample(TEXT, { numRuns: TEXTS, seed: SEED }), ...RECORDS];
       for (const [statement, ...kinds] of STATEMENTS) {
-        // Without a name in the prefix, the log does not show that a function has written this.
-        const values =
-          statement.includes('refuse') && !prefix.includes('%q') && !prefix.includes('user=')
-            ? texts.map((text) => `order: ${text}`)
-            : texts;
+        // Without the client's address, a plain log does not show that a function has written the whole line.
+        const needsLead = statement.includes('refuse') && !prefix.includes('%h');
+        const values = needsLead ? texts.map((text) => `order: ${text}`) : texts;
         await failIn(shop, statement, values);
         await expectOnly(statement, kinds);
       }

@@ -61,6 +61,8 @@ test.each([
   [`LOG:  statement: select '\n\t${TIME} [8] shop@shop 10.0.0.5 ERROR:  deadlock detected'`, {}],
   ['LOG:  statement: select 1 -- (PID 7) was terminated by signal 9', {}],
   ['ERROR:  invalid input syntax for type integer: "a" No space left on device "b"', { other: 1 }],
+  ['ERROR:  could not identify column "No space left on device" in record data type', { other: 1 }],
+  ['ERROR:  could not extend file "base/5/7": No space left on device', { space: 1 }],
   ['ERROR:  relation "replication_jobs" does not exist', { schema: 1 }],
   ['ERROR:  multixact "members" limit exceeded', { wraparound: 1 }],
 ])("a client's text in %j is not the server's", (message, errors) => {
@@ -74,11 +76,27 @@ test('the statement of a line that is left out is not taken for that of the erro
 
 test.each([
   ['update users set password = "some_word" where "some_word" is null', {}],
+  ['insert into users (at, password) values (now(), "some_word")', {}],
+  ['insert into users (password, "some_word") values ($1, $2)', { 'schema\tcolumn "some_word" does not exist': 1 }],
   ['update users set "some_word" = 1, password = $1', { 'schema\tcolumn "some_word" does not exist': 1 }],
 ])('a missing column is named unless it is a password in double quotes: %s', (statement, messages) => {
   const log = `ERROR:  column "some_word" does not exist at character 9\nSTATEMENT:  ${statement}\n`;
   expect(errorsIn(entriesIn(log, 'stderr'), []).messages).toEqual(messages);
 });
+
+test.each(['user="" db="" ', '|user=|db=|client=|', 'user=;db=;', 'user=@ ', 'pg@node1 '])(
+  "the server's own lines count with the prefix %j",
+  (prefix) => {
+    const log = [
+      'LOG:  server process (PID 9) was terminated by signal 9: Killed',
+      'FATAL:  could not start WAL streaming: ERROR:  requested WAL segment 01 has already been removed',
+    ]
+      .map((text) => `${TIME} [7] ${prefix}${text}\n`)
+      .join('');
+    expect(errorsOf(log)).toEqual({ crash: 1 });
+    expect(messagesIn(log, 'stderr').flatMap((message) => troubleFrom(message)?.kind ?? [])).toEqual(['walRemoved']);
+  },
+);
 
 test('the second line of a statement is no trouble of replication', () => {
   const log = `${TIME} [7] LOG:  statement: select '\n\tFATAL:  requested WAL segment 01 has already been removed'\n`;

@@ -46,6 +46,7 @@ test.each(['ОШИБКА:  сбой\nОПЕРАТОР:  ', 'INSTRUCTION :  ', 'L
     for (const text of [
       "SET app.db_password TO 'hidden'",
       'SET app.api_key TO hidden',
+      'SET app.signing_key = hidden',
       `alter server a options (set "password" 'hidden')`,
     ])
       expect(withoutLoggedSecrets(start + text, [])).not.toContain('hidden');

@@ -177,6 +177,7 @@ function hadNoRequest({ user, statement }: LogEntry, message: string): boolean {
   return SESSION_ENDED.test(message) || (user === undefined && errorKindOf(message) === 'other');
 }
 
-function isCrash({ severity, user }: LogEntry, message: string): boolean {
-  return severity === 'LOG' && user === undefined && message.includes('(PID') && CRASH.test(message);
+function isCrash({ severity, user, address }: LogEntry, message: string): boolean {
+  const isFromClient = user !== undefined && address !== undefined;
+  return severity === 'LOG' && !isFromClient && message.includes('(PID') && CRASH.test(message);
 }

@@ -1,7 +1,7 @@
 // Extracts messages from PostgreSQL's three log formats. The text may begin or end in the middle of a message.
 import { recordFromJson, textField } from '../../../core/layout/fields.ts';
 import type { LogFile } from './log-files.ts';
-import { type PlainLine, relayedMessage, sessionInPrefix, splitPlainLine } from './plain-line.ts';
+import { clientInPrefix, type PlainLine, relayedMessage, splitPlainLine } from './plain-line.ts';
 
 export interface LogMessage {
   /** LOG, FATAL, DETAIL and so on, in the server's language. */
@@ -32,7 +32,7 @@ export function messagesIn(text: string, format: LogFile['format']): readonly Lo
   if (format === 'jsonlog') return text.split('\n').flatMap(fromJson);
   return plainLines(text)
     .filter((line) => !line.isAmbiguous || relayedMessage(line.text) !== undefined)
-    .map((line) => ({ severity: line.severity, text: line.text, user: sessionInPrefix(line.prefix).user }));
+    .map((line) => ({ severity: line.severity, text: line.text, user: clientInPrefix(line.prefix) }));
 }
 
 /** A line that starts with a tab continues a message. It may be a client's text, so it never starts one. */

@@ -54,6 +54,12 @@ export function relayedMessage(text: string): string | undefined {
   return SEVERITY.test(firstLine) ? undefined : relayed.replace(SQLSTATE, '');
 }
 
+/** The user, if the prefix shows for certain that a client's session wrote the line. Fixed text can look like a name, so an address must confirm it. */
+export function clientInPrefix(prefix: string): string | undefined {
+  const { user, address } = sessionInPrefix(prefix);
+  return address !== undefined || prefix.includes('[local]') ? user : undefined;
+}
+
 /** It understands `%u@%d`, as with setup and on Debian, and `user=%u`, `db=%d`, `%h` and `%r`. */
 export function sessionInPrefix(prefix: string): LoggedSession {
   const [, user] = /\buser=([^\s,[\]]*)/.exec(prefix) ?? [];

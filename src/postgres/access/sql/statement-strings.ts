@@ -12,7 +12,10 @@ const LOGGED_STATEMENT =
   /\b(?:statement|query|query text|was running|process \d{1,10}|(?:execute|parse|bind) [^\n]{1,130}?): |\b(?:statement|expression|assignment|near) "| {2}(?:\S{1,30} ?: )?(?:select|with|insert|update|delete|call|copy|create|alter|set)\s/i;
 /** A quote, or the value of SET, which needs none. */
 const FIRST_VALUE =
-  /'|\$(?:[^\s\d$][^\s$]{0,999})?\$|(?<=(?:(?:pass|pwd)\w{0,63}|secret|token|_key)"?\s{1,9}to\s{1,9})\S/i;
+  /'|\$(?:[^\s\d$][^\s$]{0,999})?\$|(?<=(?:(?:pass|pwd)\w{0,63}|secret|token|_key)"?\s{1,9}to\s{1,9})\S|(?<=\bset\s{1,9}[\w."]{1,130}_key"?\s{0,9}=\s{0,9})\S/i;
+/** The end of a text that stops within a list of values. */
+const IN_VALUES = /\b(?:values|crypt)\s*\((?:[^()]|\([^()]*\))*$/i;
+const VALUES_CHARS = 2_000;
 
 export function mentionsSecret(text: string): boolean {
   return PASSWORD.test(text) || OTHER_SECRET.test(text);
@@ -36,7 +39,7 @@ export function withoutStrings(statement: string): string {
   return shown;
 }
 
-/** Whether the last of three tokens is one. SET takes a name or a number for its value. Elsewhere, a value in double quotes is a common mistake. */
+/** Whether the last of three tokens is a secret's value. SET takes a name or a number for its value. Elsewhere, a value in double quotes is a common mistake. */
 function isSecretValue([name, operator, text]: readonly [string, string, string], mayBeColumn: boolean): boolean {
   if (!/^(to|=)$/i.test(operator)) return /^"?password"?$/i.test(operator) && text.startsWith('"');
   return (mayBeColumn ? PASSWORD.test(name) : mentionsSecret(name)) && !/^(\$\d|[^\p{L}\d_"])/u.test(text);
@@ -44,8 +47,12 @@ function isSecretValue([name, operator, text]: readonly [string, string, string]
 
 /** Whether the statement has this word in double quotes where a secret belongs. */
 export function hasQuotedSecret(statement: string, word: string): boolean {
-  const count = (text: string): number => text.split(`"${word}"`).length;
-  return mentionsSecret(statement) && count(withoutStrings(statement)) < count(statement);
+  const quoted = `"${word}"`;
+  const at = statement.indexOf(quoted);
+  if (at < 0 || !mentionsSecret(statement)) return false;
+  const count = (text: string): number => text.split(quoted).length;
+  const before = statement.slice(Math.max(0, at - VALUES_CHARS), at);
+  return IN_VALUES.test(before) || count(withoutStrings(statement)) < count(statement);
 }
 
 export function quotesStatement(logEntry: string): boolean {
