@@ -3,7 +3,7 @@
 // primary then lets every commit below that position pass without a standby.
 import type { FollowTarget } from '../../../model/job.ts';
 import { localEndOf } from '../../../recovery/divergence.ts';
-import { type Context, controlOf, memberOf } from '../../context/context.ts';
+import { type Context, memberOf } from '../../context/context.ts';
 import { isLeaderStandby } from './leader-line.ts';
 import { leaderToStartWith } from './whom-to-follow.ts';
 
@@ -26,8 +26,8 @@ export function receivesOlderTimeline(ctx: Context): boolean {
 
 /** The upstream for a start or a restart. pg_control shows how far a standby has replayed, but not what it has received. */
 export function upstreamForStart(ctx: Context): FollowTarget | undefined {
-  const control = controlOf(ctx);
-  const end = control && localEndOf(control);
+  const { data } = ctx.obs.postgres;
+  const end = data.kind === 'cluster' ? localEndOf(data.control) : undefined;
   const timeline = ctx.standby?.timeline ?? (end?.cleanPrimary === false ? end.position.timeline : undefined);
   // A standby that could not finish starting has left /sync, so commits do not wait for it.
   const mayHaveDiverged =
