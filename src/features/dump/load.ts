@@ -98,13 +98,10 @@ export async function prepareForRows(
   await createTables(load, {
     concerns: ({ type }) => type === 'FUNCTION' || type === 'EXTENSION',
     async run() {
-      const found = await asSuperuser(
-        target,
-        (query) => readLoadPaths(query, functionPath(settings), entries),
-        database,
-      );
-      await fixPaths(target, database, found);
-      fixed = [...fixed, ...found];
+      // A function may need more schemas in its path once its helpers exist.
+      await fixPaths(target, database, fixed, resetStatement);
+      fixed = await asSuperuser(target, (query) => readLoadPaths(query, functionPath(settings), entries), database);
+      await fixPaths(target, database, fixed);
     },
   });
   await dropChecks(load, exclusions.checks);

@@ -86,7 +86,7 @@ test('each function whose name exists in several schemas is named, however many 
       create table with_${name} (id int, price int generated always as (north.${name}(id)) stored); insert into with_${name} values (1)`,
   );
   const { guessesOf } = await start(15, [FEES, ...tables].join(';'));
-  const reason = '(it gets the path "north", public, pg_temp, but several schemas have "fees")';
+  const reason = '(the guess is "north", public, pg_temp, but several schemas have "fees")';
   for (const request of COPIES) {
     const note = await guessesOf(request);
     for (const name of names) expect(note).toContain(`north.${name}(integer) ${reason}`);
@@ -103,10 +103,13 @@ test("a function that tenants' sessions share is named, but not those that each 
   const { guessesOf } = await start(
     15,
     `${FEES}; set search_path = north; create table parcels (id int, price int generated always as (public.fee(id)) stored);
+    create schema lib; create function lib.rate(int) returns int immutable language sql as 'select amount from fees';
+    create function north.rate() returns int return 0; alter table parcels add rate int generated always as (lib.rate(id)) stored;
     insert into parcels values (1); ${tenants.join(';')}`,
   );
   const note = await guessesOf({ as: 'copy' });
   expect(note).toContain('public.fee(integer)');
+  expect(note).toContain('lib.rate(integer)');
   expect(note).not.toContain('discount');
 });
 
@@ -127,15 +130,42 @@ test.each([
   expect(note).not.toContain('api');
 });
 
-test("a check reaches a function with bare names through a user's operator", async () => {
+test.each([
+  ["a user's operator", 'create operator ## (rightarg = int, function = fee)', 'operator(public.##) $1'],
+  [
+    "a user's cast",
+    `create type toll as (sum int); create function toll(int) returns toll language sql as 'select public.fee($1)';
+    create cast (int as toll) with function toll(int)`,
+    '($1::public.toll).sum',
+  ],
+  [
+    'a helper that is created after a table',
+    `create schema lib; create table lib.zones as select 1 as id; create table zoned (id int default fee(0));
+    create function lib.zone(zoned) returns int language plpgsql as 'begin return (select id from zones); end';
+    set search_path = public, lib`,
+    'fee($1) + lib.zone(null)',
+  ],
+])('a check reaches a function with bare names through %s', async (_, objects, call) => {
   const { server, guessesOf } = await start(
     15,
-    `${FEES}; create operator ## (rightarg = int, function = fee);
-    create function is_paid(int) returns bool language sql as 'select (operator(public.##) $1) > 0';
+    `${FEES}; ${objects}; create function is_paid(int) returns bool language sql as 'select (${call}) > 0';
     create table parcels (id int check (is_paid(id))); insert into parcels values (1)`,
   );
   await guessesOf({ as: 'copy' });
   expect(await server.sql('select id as value from parcels', 'copy')).toBe('1');
+});
+
+test('the helper of a function that an index inlines gets the path in its place', async () => {
+  const { server, as, guessesOf } = await start(
+    15,
+    `create extension citext; create table logins as select 'ROOT'::citext as name;
+    create function is_root(citext) returns bool immutable language plpgsql as $$begin return $1 = 'root'; end$$;
+    create function flag(citext) returns bool language sql as 'select public.is_root($1)'; create index on logins (flag(name))`,
+  );
+  await guessesOf({ as: 'copy' });
+  await server.sql('alter database copy set enable_seqscan = off');
+  expect(await as('app', 'copy', 'select count(*) as value from logins where flag(name)')).toBe('1');
+  expect(await server.sql(FIXED, 'copy')).toBe('is_root');
 });
 
 test("views that depend on the path without failing have the original's rows", async () => {

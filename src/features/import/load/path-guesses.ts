@@ -33,10 +33,13 @@ export interface Guess extends FixedPath {
   readonly callers: readonly string[];
 }
 
-/** The schemas that have each name. */
-function homesOf(names: readonly Pick<Named, 'schema' | 'name'>[]): ReadonlyMap<string, ReadonlySet<string>> {
-  const groups = [...groupedBy(names, ({ name }) => name)];
-  return new Map(groups.map(([name, all]) => [name, new Set(all.map(({ schema }) => schema))]));
+/** The schemas that have each name. Two names have the same `key` if the same schemas have them. */
+function homesOf(names: readonly Named[]): ReadonlyMap<string, { schemas: ReadonlySet<string>; key: string }> {
+  const homes = [...groupedBy(names, ({ name }) => name)].map(([name, all]) => {
+    const schemas = new Set(all.map(({ schema }) => schema).toSorted());
+    return [name, { schemas, key: [...schemas].join('\0') }] as const;
+  });
+  return new Map(homes);
 }
 
 /** Makes paths comparable. A name that a user's own schema has too counts as ambiguous anyway. */
@@ -71,19 +74,21 @@ export function findGuesses(database: Database, { loading, lasting }: AddedPaths
   const callersOf = groupedBy(overrides, ({ id }) => id);
   // The order of a path does not matter for an overload that the types of its arguments select.
   const homes = homesOf(names.filter(({ requires, isHidden }) => requires === null && !isHidden));
-  const countOf = (name: string): number => homes.get(name)?.size ?? 0;
   const shared = schemasIn(searchPath.join(', '));
+  const isAmbiguous = (word: string, routine: Routine): boolean => {
+    const { schemas, key } = homes.get(word) ?? { schemas: new Set<string>(), key: '' };
+    // Each tenant that has the name has its own function too, so its sessions do not call this one.
+    const isOfTenant = !shared.includes(routine.schema) && key === homes.get(`${routine.bareName}(`)?.key;
+    return (isOfTenant ? schemasOf(routine).filter((it) => schemas.has(it)).length : schemas.size) > 1;
+  };
 
   return routines.flatMap((routine) => {
     const { id, name, bareName } = routine;
     const path = added.get(id);
     if (path === undefined || !deciding.has(routine)) return [];
     const inheriting = calledBy(routine).filter((each) => each === routine || !hasPath(each));
-    // If each tenant has such a function, no other tenant's session calls this one.
-    const isOfTenant = !shared.includes(routine.schema) && countOf(`${bareName}(`) > 1;
-    const ambiguous = [...new Set(inheriting.flatMap((each) => mentionsOf(each).bare))].filter(
-      (word) => (isOfTenant ? schemasOf(routine).filter((it) => homes.get(word)?.has(it)).length : countOf(word)) > 1,
-    );
+    const words = new Set(inheriting.flatMap((each) => mentionsOf(each).bare));
+    const ambiguous = [...words].filter((word) => isAmbiguous(word, routine));
     const callers = (callersOf.get(id) ?? []).map(({ caller }) => caller);
     return ambiguous.length + callers.length === 0 ? [] : { id, name, bareName, path, ambiguous, callers };
   });

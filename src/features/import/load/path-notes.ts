@@ -44,7 +44,7 @@ export function guessNotes(guesses: readonly Guess[]): readonly string[] {
         ...ifAny(names, (list) => `several schemas have ${list}`),
         ...ifAny(callers, (list) => `it is also called under the path of ${list}`),
       ];
-      return `${name} (it gets the path ${path}, but ${reasons.join(', and ')})`;
+      return `${name} (the guess is ${path}, but ${reasons.join(', and ')})`;
     },
   );
 }

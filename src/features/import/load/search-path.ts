@@ -9,7 +9,7 @@ import { SCHEMAS } from '../source/signature.ts';
 import { extensionOf } from '../source/survey.ts';
 import { asSuperuser, type Primary } from '../target.ts';
 import type { ArchiveEntry, Entries } from './archive.ts';
-import { type Body, INTEGER_ARRAY, type Named, pathFinder, type TypeLink } from './name-lookup.ts';
+import { type Body, callFinder, INTEGER_ARRAY, type Named, pathFinder, type TypeLink } from './name-lookup.ts';
 import { type AddedPaths, findGuesses, type FixedPath, type Guess } from './path-guesses.ts';
 
 /** What runs functions without the session's path, besides indexes, partition keys, statistics and generated columns. */
@@ -25,6 +25,9 @@ interface Routine extends SourceObject, Body {
   readonly isBound: boolean;
   readonly extension: string | null;
 }
+
+/** Returns undefined for a function that is not used. */
+type UseFinder = (routine: Routine) => { readonly isIndexed: boolean } | undefined;
 
 export const RESTRICTS_REFRESH_SINCE = 17;
 const ROUTINES_PER_COMMIT = 200;
@@ -53,8 +56,7 @@ const ROUTINES = `select p.tableoid || ' ' || p.oid as id, p.oid::regprocedure::
     and prorettype not in ('trigger'::regtype, 'event_trigger'::regtype)`;
 
 /**
- * What indexes, partition keys, statistics and generated columns call, with $1 also materialized views, and with $2 checks. An
- * index accepts a function that is not immutable only by inlining it, which a fixed path would prevent. To skip
+ * What indexes, partition keys, statistics and generated columns call, with $1 also materialized views, and with $2 checks. To skip
  * partitions or the branches of a union, the planner also looks into the checks of the tables that a view reads.
  * What an SQL-standard body calls must inherit its path, if it has one. Before PostgreSQL 15, a generated column has the
  * dependencies of its expression.
@@ -117,7 +119,7 @@ const TYPE_LINKS = `select distinct source::text, target::text from (
     union all select 'int2[]'::regtype, ${INTEGER_ARRAY}::oid) links(source, target)
   where target >= 16384 or target in (${INTEGER_ARRAY}, 'int2[]'::regtype)`;
 
-/** The views, and the domains, operators and aggregates that call a user's function. It runs with the path of whoever names them. */
+/** The views, and the domains, operators, aggregates and casts that call a user's function. It runs with the path of whoever names them. */
 const DOUBTFUL = `select nspname as schema, typname as name from pg_type t join pg_namespace n on n.oid = typnamespace
   where t.oid >= 16384 and (exists (select from pg_class c where c.oid = typrelid and relkind = 'v')
     or typtype = 'd' and (exists (select from pg_type base where base.oid = t.typbasetype and base.typtype = 'd')
@@ -125,6 +127,7 @@ const DOUBTFUL = `select nspname as schema, typname as name from pg_type t join 
         where contypid = t.oid and refclassid = 'pg_proc'::regclass)))
   union all select nspname, name from (select oprnamespace, oprname::text, oprcode from pg_operator
       union all select pronamespace, proname || '(', unnest(array[aggtransfn, aggfinalfn]) from pg_aggregate join pg_proc a on a.oid = aggfnoid
+      union all select typnamespace, typname, castfunc from pg_cast join pg_type t on t.oid in (castsource, casttarget) where t.oid >= 16384
     ) callers(namespace, name, called) join pg_namespace n on n.oid = namespace join pg_proc p on p.oid = called
     join pg_language l on l.oid = prolang where p.oid >= 16384 and lanpltrusted and ${extensionOf('p')} is null`;
 
@@ -147,12 +150,22 @@ async function needingPath(
   });
 }
 
-/** Returns a test for the functions that PostgreSQL runs without the session's path in a complete database. */
-async function evaluatedIn(query: Query, evaluation: Evaluation): Promise<(routine: Routine) => boolean> {
-  const { checks = false, refreshes = false } = evaluation;
+/** An index accepts a function that is not immutable only by inlining it, which a path would prevent. So its helpers take its place. */
+function calledIn(routines: readonly Routine[], useOf: UseFinder): readonly Routine[] {
+  const calledBy = callFinder(routines, ({ isImmutable }) => isImmutable);
+  const called = routines.flatMap((routine) => {
+    const use = useOf(routine);
+    if (use === undefined) return [];
+    return use.isIndexed && !routine.isImmutable ? calledBy(routine, []).filter((it) => it.isImmutable) : routine;
+  });
+  return [...new Set(called)];
+}
+
+/** Finds the functions that PostgreSQL runs without the session's path in a complete database. */
+async function evaluatedIn(query: Query, { checks = false, refreshes = false }: Evaluation): Promise<UseFinder> {
   const evaluated = await selectRows<{ id: string; isIndexed: boolean }>(query, EVALUATED, [refreshes, checks]);
-  const isIndexed = new Map(evaluated.map((it) => [it.id, it.isIndexed]));
-  return ({ id, isImmutable }) => isIndexed.has(id) && (isImmutable || isIndexed.get(id) === false);
+  const uses = new Map(evaluated.map((it) => [it.id, it]));
+  return ({ id }) => uses.get(id);
 }
 
 /** The functions of a complete database that need a path. */
@@ -162,9 +175,9 @@ export async function readFixedPaths(
   evaluation: Evaluation,
   omittedSchemas: readonly string[] = [],
 ): Promise<readonly FixedPath[]> {
-  const isEvaluated = await evaluatedIn(query, evaluation);
+  const useOf = await evaluatedIn(query, evaluation);
   const routines = await selectRows<Routine>(query, `${ROUTINES} order by name`, [[]]);
-  const candidates = routines.filter((routine) => isEvaluated(routine) && !omittedSchemas.includes(routine.schema));
+  const candidates = calledIn(routines, useOf).filter(({ schema }) => !omittedSchemas.includes(schema));
   return needingPath(query, { routines, candidates }, searchPath);
 }
 
@@ -174,10 +187,10 @@ function signatureKey(schema: string, signature: string): string {
 }
 
 /**
- * Returns a test for the functions that a table, a domain, an index, a constraint or a statistics object among the entries depends
+ * Finds the functions that a table, a domain, an index, a constraint or a statistics object among the entries depends
  * on. Their helpers are not among them, because those must inherit the path of their caller.
  */
-function usedIn(entries: Entries): (routine: Routine) => boolean {
+function usedIn(entries: Entries): UseFinder {
   const byId = new Map(entries.map((entry) => [entry.id, entry]));
   const used = new Set<ArchiveEntry>(entries.filter(({ type }) => RUNS_FUNCTIONS.test(type)));
   for (const { type, sql, needs } of used)
@@ -191,8 +204,8 @@ function usedIn(entries: Entries): (routine: Routine) => boolean {
   const extensions = new Set([...used].flatMap(({ type, name }) => (type === 'EXTENSION' ? name : [])));
   return (routine) => {
     const own = functions.get(signatureKey(routine.schema, `${routine.bareName}(${routine.argumentTypes})`));
-    if (own === undefined) return extensions.has(routine.extension ?? '');
-    return routine.isImmutable || !own.some(({ id }) => indexed.has(id));
+    if (own === undefined) return extensions.has(routine.extension ?? '') ? { isIndexed: false } : undefined;
+    return { isIndexed: own.some(({ id }) => indexed.has(id)) };
   };
 }
 
@@ -203,7 +216,7 @@ export async function readLoadPaths(
   entries: Entries,
 ): Promise<readonly FixedPath[]> {
   const routines = await selectRows<Routine>(query, ROUTINES, [[]]);
-  const candidates = routines.filter(usedIn(entries));
+  const candidates = calledIn(routines, usedIn(entries));
   const futureNames = entries
     .filter(({ section }) => section === 'pre-data')
     .map(({ schema, name }) => ({ schema, name: name.replace(/\(.*/, '('), ...UNKNOWN_OBJECT }));
@@ -220,7 +233,7 @@ export async function readGuesses(
   if (added.loading.length + added.lasting.length === 0) return [];
   const routines = await selectRows<Routine>(query, `${ROUTINES} order by name`, [[]]);
   const names = await selectRows<Named>(query, NAMES);
-  const storing = routines.filter(entries === undefined ? await evaluatedIn(query, {}) : usedIn(entries));
+  const storing = calledIn(routines, entries === undefined ? await evaluatedIn(query, {}) : usedIn(entries));
   return findGuesses({ routines, storing, names, searchPath }, added);
 }
 
