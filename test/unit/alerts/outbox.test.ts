@@ -106,6 +106,24 @@ test('a new mail does not repeat an alert that may have arrived, but their copie
   expect(world.sent.map((each) => textOf(each).includes('disk_full'))).toEqual([false, true, true]);
 });
 
+test('the end of an alert does not wait for the next copy of its beginning', async () => {
+  const { world, run } = setUp([incident({ stages: QUEUED })], 0, 'smtp');
+  world.reply = () => Promise.resolve({ ...FAILURE, mayHaveArrived: true });
+  await run(70);
+  world.ledger = ledger({ incidents: [incident({ stages: QUEUED, resolvedMs: world.nowMs })] });
+  await run(70);
+  expect(world.attempts).toEqual(['0 i1 firing', '60 i1 firing', '70 i1 resolved', '130 i1 resolved']);
+});
+
+test('a channel fails with the second unanswered attempt of a message, and not with the first', async () => {
+  const { world, outbox, run } = setUp([incident({ stages: QUEUED })]);
+  world.reply = () => Promise.resolve({ ...FAILURE, mayHaveArrived: true });
+  await run(60);
+  expect(outbox.failure(15_000)).toBeUndefined();
+  await run(1);
+  expect(outbox.failure(15_000)).toMatchObject({ name: 'hook' });
+});
+
 test('a long Retry-After counts as a failing channel, and a successful test ends the wait', async () => {
   const { world, outbox, run } = setUp([incident({ stages: QUEUED })]);
   const succeed = world.reply;

@@ -5,7 +5,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { FailingChannel } from '../../health/facts/failing-channel.ts';
 import type { Finding } from '../../health/verdict.ts';
-import { type Digest, digestDueMs, digestsOf, isUrgent, withDigestSent } from '../ledger/conversations.ts';
+import { type Digest, digestDueMs, digestsOf, isOpen, isUrgent, withDigestSent } from '../ledger/conversations.ts';
 import { type Ledger, STAGE } from '../ledger/ledger.ts';
 import { type QueuedNotification, queueOf, withSent } from '../ledger/queue.ts';
 import { dueReminder, isOlderThanADay, type Reminder, wasReminded, withReminded } from '../ledger/reminders.ts';
@@ -64,6 +64,8 @@ interface Entry {
   failures: number;
   /** The failed attempts that may have arrived. `failures` counts the others. */
   copies: number;
+  /** Its last attempt described the alert as open. */
+  wasOpen?: boolean;
   retryAtMs: number;
   isSending: boolean;
   /** Since when its next attempt has waited for that of another member. */
@@ -122,8 +124,9 @@ export class Outbox {
     if (this.#failures === undefined) return null;
     const { count, firstMs, since, error } = this.#failures;
     const nowMs = this.#parts.clock.bootMs();
-    // During a pause, no further attempt can confirm the failure.
-    if (count < FAILURES_MIN && nowMs >= this.#pausedUntilMs) return this.#entries.size === 0 ? null : undefined;
+    // Further attempts would confirm the failure only after a long wait.
+    const isWaiting = nowMs < this.#pausedUntilMs || [...this.#entries.values()].some(({ copies }) => copies > 1);
+    if (count < FAILURES_MIN && !isWaiting) return this.#entries.size === 0 ? null : undefined;
     if (nowMs - firstMs < delayMs) return undefined;
     return { id: this.channel.id, name: this.channel.name, since, error };
   }
@@ -201,6 +204,12 @@ export class Outbox {
 
   #messagesFor(items: readonly Item[]): readonly Message[] {
     if (!isForPeople(this.channel)) return items;
+    // People read the end of an alert as a new message, even if its beginning was never confirmed.
+    for (const item of items.flatMap(newsOf)) {
+      const entry = this.#entryOf(item);
+      if (entry.wasOpen === true && !isActive(item.incident))
+        Object.assign(entry, { wasOpen: false, copies: 0, retryAtMs: 0 });
+    }
     // A new alert is sent on its own. Otherwise it would bring an early copy of the alerts that may have arrived.
     const isCopy = (item: Item): boolean => this.#entryOf(item).copies > 0;
     const digests = [items.filter((item) => !isCopy(item)), items.filter(isCopy)].flatMap((group) =>
@@ -259,6 +268,7 @@ export class Outbox {
     const { clock, update } = this.#parts;
     const notification = this.#notificationOf(message);
     for (const entry of entries) entry.isSending = true;
+    for (const item of newsOf(message)) this.#entryOf(item).wasOpen = isOpen(item.incident);
     this.#sending += 1;
     const { isDelivered, mayHaveArrived = false, error = '' } = this.#record(await this.channel.send(notification));
     this.#sending -= 1;
