@@ -42,7 +42,7 @@ import { HttpPeers } from './http-peers.ts';
 import type { AgentLog } from './log/agent-log.ts';
 import { keepRotatingServerLog } from './log/rotate-server-log.ts';
 import { contractVersion } from './member-version.ts';
-import { awaitRunningCluster } from './upstream-check.ts';
+import { awaitRunningCluster, lacksCluster } from './upstream-check.ts';
 import { checkName } from './name-check.ts';
 import { storedConfig } from './open-store.ts';
 import type { Place } from './prepare.ts';
@@ -284,10 +284,13 @@ async function checkBeforeStart(
   void watchEtcdSpace({ store, ownKey: keysBelow(storePrefix).events, log: log.of('dcs'), isOver });
   void keepRotatingServerLog(initial.place.stateDir, log.of('postgresql'), isOver);
   await refuseWithoutWatchdog(live.now);
-  const found = await ports.postgres.observe(firstLookMs);
-  refuseLogin(found);
   // An agent with an active failsafe grant was a member seconds ago, and a leader without etcd is waiting for its response.
-  const isAwaited = await hasGranted(ports.grantFile, clock);
+  // That does not hold if this is a new etcd, which has answered without knowing the cluster.
+  const [found, isAwaited] = await Promise.all([
+    ports.postgres.observe(firstLookMs),
+    hasGranted(ports.grantFile, clock).then(async (has) => has && !(await lacksCluster(store, storePrefix))),
+  ]);
+  refuseLogin(found);
   if (isAwaited) return { found, isAwaited };
   await checkName({ store, log: log.of('dcs'), storePrefix, name, access: ports.peers.access, isOver, sleep });
   await checkEtcd(initial, postgres, found, isOver);

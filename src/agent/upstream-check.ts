@@ -14,11 +14,13 @@ import { withConnection } from '../postgres/access/sql/sql-connection.ts';
 import { replicationPlace } from '../postgres/access/sql/sql-places.ts';
 import { awaitLeaderOfUpstream } from '../runtime/cluster/await-leader.ts';
 import { deadlineIn } from '../system/deadline.ts';
-import { readIfPresent } from '../system/write-file.ts';
+import { exists, readIfPresent } from '../system/write-file.ts';
 import { logProblem } from './log/log-problem.ts';
 import { notifyService } from './notify-service.ts';
 
 const ASK_MS = 3_000;
+/** Short, because a leader in failsafe mode is waiting for this agent. */
+const GLANCE_MS = 500;
 
 interface Surroundings {
   readonly store: Store;
@@ -27,19 +29,26 @@ interface Surroundings {
   readonly isOver: () => boolean;
 }
 
+/** False if etcd does not answer at once. */
+export async function lacksCluster(store: Store, storePrefix: string): Promise<boolean> {
+  const answer = await store.range(keysBelow(storePrefix).initialize, { budgetMs: GLANCE_MS });
+  return answer.kind === 'ok' && answer.keyValues.length === 0;
+}
+
 /** Returns whether it has waited for a leader. */
 export function awaitRunningCluster(
   options: PostgresOptions,
   data: DataDirectory,
   { store, storePrefix, log, isOver }: Surroundings,
 ): Promise<boolean> {
-  if (data.kind !== 'cluster' || !data.standbySignal) return Promise.resolve(false);
+  const mayBeStandby = data.kind === 'cluster' ? data.standbySignal : data.kind === 'unreadable';
+  if (!mayBeStandby) return Promise.resolve(false);
   return awaitLeaderOfUpstream({
     store,
     keys: keysBelow(storePrefix),
     clock: options.clock,
     isOver,
-    liveUpstream: () => liveUpstream(options, data.control.systemId),
+    liveUpstream: () => liveUpstream(options, data.kind === 'cluster' ? data.control.systemId : undefined),
     onUnanswered: (why) => log.log('WARNING', `waiting on etcd: ${why}`),
     onWait(upstream) {
       const problem = AGENT_ERRORS.clusterRunsElsewhere({
@@ -54,7 +63,7 @@ export function awaitRunningCluster(
 }
 
 /** The last upstream's address, if it has this standby's system identifier. A failure is logged, and counts as no answer. */
-async function liveUpstream(options: PostgresOptions, ownId: string): Promise<string | undefined> {
+async function liveUpstream(options: PostgresOptions, ownId: string | undefined): Promise<string | undefined> {
   try {
     const upstream = await lastUpstream(options);
     if (upstream === undefined) return undefined;
@@ -62,7 +71,8 @@ async function liveUpstream(options: PostgresOptions, ownId: string): Promise<st
     const systemId = await withConnection(replicationPlace(options, upstream), 'inspection', deadline, (sql) =>
       sql.value('IDENTIFY_SYSTEM', 'systemid', deadline),
     );
-    return systemId === ownId ? `${upstream.host}:${upstream.port}` : undefined;
+    // A slow disk may have kept the identifier from being read. The upstream has at least accepted this cluster's login.
+    return ownId === undefined || systemId === ownId ? `${upstream.host}:${upstream.port}` : undefined;
   } catch (error) {
     const assumption =
       'the cluster does not exist in etcd, and the last upstream of this standby is assumed to be down';
@@ -73,6 +83,7 @@ async function liveUpstream(options: PostgresOptions, ownId: string): Promise<st
 
 /** Undefined for a copy that founds a cluster of another name. An agent writes its scope as `cluster_name`. */
 async function lastUpstream(options: PostgresOptions): Promise<Upstream | undefined> {
+  if (!(await exists(join(options.dataDir, 'standby.signal')))) return undefined;
   const conf = confPathOf(options);
   const files = [conf, join(options.dataDir, 'postgresql.auto.conf')];
   const settings = inEffect((await Promise.all(files.map((file) => readSettings(file)))).flat());

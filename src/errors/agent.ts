@@ -140,7 +140,7 @@ export const AGENT_ERRORS = {
     code: 'KN1122',
     message:
       'waiting for a leader: etcd has no cluster at {prefix}, but the upstream of this standby, {upstream}, is running with the same data',
-    hint: 'correct the address of etcd or the namespace and restart this agent, or start the agent of the primary on this etcd; if the primary is gone for good, restart this agent; to found a separate cluster with this copy, delete {dataDir}/standby.signal and restart this agent',
+    hint: 'correct the address of etcd or the namespace and restart this agent, or start the agent of the primary on this etcd; only if the primary is gone for good, and not just restarting, restart this agent as it is; to found a separate cluster with this copy, delete {dataDir}/standby.signal and restart this agent',
   }),
   apiListenFailed: defineError({
     code: 'KN1114',

@@ -13,9 +13,9 @@ import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { type ConfigMove, movedPath } from '../../system/upgrade-file.ts';
 
 /** The settings that say where the cluster's keys are. */
-const ETCD_PLACE = /^(namespace|scope|etcd3?(\.(hosts?|port|url|proxy|srv|srv_suffix))?)$/;
+const ETCD_PLACE = /^(namespace|etcd3?(\.(hosts?|port|url|proxy|srv|srv_suffix))?)$/;
 const ETCD_MOVE =
-  "to move to another etcd cluster, namespace or scope, do not restart the agents one at a time: stop all of them, the primary's last, and then start the primary's first";
+  'to move to another etcd cluster or namespace, do not restart the agents one at a time: pause the cluster, stop all agents, and start the primary\'s first; see "Moving to another etcd" in the manual';
 
 /** The PostgreSQL settings from the local and from the dynamic configuration. */
 export type Layers = Readonly<Record<'local' | 'shared', SettingMap>>;

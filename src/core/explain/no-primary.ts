@@ -159,7 +159,8 @@ function ignoresReloads(name: string, data: MemberData | undefined): NoPrimary |
 
 /** What the best candidate, or a member whose vote it may need, reports about itself. A manual failover would not help. */
 function ownObstacle(view: ClusterView, best: string): NoPrimary | undefined {
-  const needed = view.members.filter(({ name }) => name === best || containsName(syncSetOf(view), name));
+  const voters = view.sync.value.quorum === 0 ? [] : syncSetOf(view);
+  const needed = view.members.filter(({ name }) => name === best || containsName(voters, name));
   const [mistake] = needed.flatMap(({ name, data }) => ignoresReloads(name, data) ?? []);
   const lack = concernText(keyOf(view, best), 'watchdog');
   if (mistake !== undefined || lack === undefined) return mistake;
@@ -171,8 +172,6 @@ function ownObstacle(view: ClusterView, best: string): NoPrimary | undefined {
 
 /** There is a candidate, but it may be unable to take over, or members that may have more WAL could be missing. */
 function waiting(view: ClusterView, { name, position }: Contender): NoPrimary {
-  const obstacle = ownObstacle(view, name);
-  if (obstacle !== undefined) return obstacle;
   const running = view.members.filter(({ data }) => data.state === 'running').map((member) => member.name);
   const syncSet = syncSetOf(view);
   const absent = syncSet.filter((each) => !containsName(running, each));
@@ -182,6 +181,8 @@ function waiting(view: ClusterView, { name, position }: Contender): NoPrimary {
       reason: `${needed} of the synchronous members ${syncSet.join(', ')} must be running to elect one`,
       hint: `start ${absent.join(' or ')}; meanwhile, ${RECOVER}`,
     };
+  const obstacle = ownObstacle(view, name);
+  if (obstacle !== undefined) return obstacle;
   const last = view.term.value?.name;
   const hasAll = syncSet.length > 0 || (position !== undefined && holdsEverything(view, position));
   if (!hasAll && last !== undefined && !running.includes(last))

@@ -1,5 +1,8 @@
 // Agents whose files name a place in etcd where the cluster does not exist. Another namespace stands for another etcd.
+import { chmod } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { GrantStateFile } from '../../../src/agent/grant-state-file.ts';
 import { ownCluster, startPair } from '../../support/cluster-fixtures.ts';
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
 
@@ -46,6 +49,17 @@ test('a waiting agent can be stopped, and takes over after a restart if the prim
   await stop(replica);
   replica.start();
   await answers(replica, '/primary');
+});
+
+test('a standby also waits if it has just confirmed its primary in failsafe mode', async () => {
+  const { leader, replica } = await runningPair();
+  await stop(replica);
+  const stateDir = `${replica.dataDir}.kornak`;
+  const file = new GrantStateFile(stateDir);
+  const grant = { leader: leader.name, connUrl: undefined, asked: undefined, receivedMs: 0, lengthMs: 2 ** 40 };
+  expect(await file.write([grant])).toBeUndefined();
+  await chmod(join(stateDir, 'promises.json'), 0o644);
+  await startToWait(replica);
 });
 
 test('in maintenance mode, the cluster moves without a restart of PostgreSQL', async () => {

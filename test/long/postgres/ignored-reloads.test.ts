@@ -84,8 +84,9 @@ test('ignored reloads are combined, and the last one takes effect after the corr
       await check();
       for (let cycle = 0; cycle < 60; cycle += 1, state.nowMs += 50) watch.reload(postmaster);
       expect(state.signals).toBe(3);
+      watch.consider(postmaster, false);
       await check();
-      await check();
+      watch.consider(postmaster, false);
       expect(state.signals).toBe(4);
       expect(await marker()).not.toBe('wanted');
     });

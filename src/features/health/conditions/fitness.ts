@@ -27,12 +27,7 @@ export const FITNESS_CONDITIONS = {
     severity: 'critical',
     about: 'member',
     hint: 'correct that file; the agent then continues by itself',
-    detect: eachKey((name, key, isPrimary) => {
-      const loss = isPrimary
-        ? 'change its synchronous standbys, and commits hang if one fails'
-        : 'vote, be promoted or follow a new primary';
-      return described(`PostgreSQL ignores every reload on ${name}, which cannot ${loss}`, concernText(key, 'reload'));
-    }),
+    detect: eachMember(({ name, key }, snapshot) => snapshot.view && key && ignoredReloads(name, key, snapshot)),
   },
   primary_incompatible: {
     title: 'primary does not match its data',
@@ -87,6 +82,15 @@ function eachKey(find: (name: string, key: MemberData, isPrimary: boolean) => re
 
 function described(effect: string, detail: string | undefined, causes: readonly string[] = []): readonly Symptom[] {
   return detail === undefined ? [] : [{ summary: `${effect}: ${detail}`, causes }];
+}
+
+function ignoredReloads(name: string, key: MemberData, snapshot: Snapshot): readonly Symptom[] {
+  const isSynchronous = (snapshot.view?.config.value?.synchronousMode ?? 'off') !== 'off';
+  const asPrimary = isSynchronous
+    ? 'change its synchronous standbys, so commits hang if one fails'
+    : 'apply a changed setting, or start again after a crash';
+  const loss = key.role === 'primary' ? asPrimary : 'vote, be promoted or follow a new primary';
+  return described(`PostgreSQL ignores every reload on ${name}, which cannot ${loss}`, concernText(key, 'reload'));
 }
 
 function closedPrimary(name: string, key: MemberData): Symptom {

@@ -49,7 +49,7 @@ export class ReloadWatch {
   /** Signals the server. While it ignores reloads, they are combined into one a second, which still loads pg_hba.conf. */
   reload(postmaster: PostmasterId): void {
     this.expectReload(this.#mistake === undefined ? AFTER_RELOAD_MS : SOON_MS);
-    this.#isDeferred = this.#mistake !== undefined && this.#options.clock.bootMs() - this.#signalledMs < SOON_MS;
+    this.#isDeferred = this.#mistake !== undefined && !this.#isRested();
     if (!this.#isDeferred) this.#send(postmaster);
   }
 
@@ -59,15 +59,17 @@ export class ReloadWatch {
     this.#dueMs = Math.min(this.#dueMs, this.#wantedMs + checkInMs);
   }
 
-  /** Starts a check if one is due. A server that has just started has read its files. */
+  /** Sends a deferred reload, and starts a check, if they are due. A server that has just started has read its files. */
   consider(postmaster: PostmasterId | undefined, isAnswering: boolean): void {
     if (!isSameProcess(postmaster, this.#postmaster)) {
       this.#postmaster = postmaster;
       this.#mistake = undefined;
+      this.#isDeferred = false;
       this.#dueMs = this.#options.clock.bootMs() + SOON_MS;
     }
-    if (postmaster === undefined || !isAnswering || this.#isBusy) return;
-    if (this.#options.clock.bootMs() >= this.#dueMs) void this.check(postmaster);
+    if (postmaster === undefined) return;
+    if (this.#isDeferred && this.#isRested()) this.#sendDeferred(postmaster);
+    if (isAnswering && !this.#isBusy && this.#options.clock.bootMs() >= this.#dueMs) void this.check(postmaster);
   }
 
   /** Never rejects. */
@@ -94,13 +96,25 @@ export class ReloadWatch {
     const before = this.#mistake;
     this.#mistake = mistake;
     const isCorrected = before !== undefined && mistake === undefined;
-    const isRested = this.#options.clock.bootMs() - this.#signalledMs >= SOON_MS;
-    if (isCorrected ? this.#wantedMs !== undefined : this.#isDeferred && isRested) this.#send(postmaster);
+    if (isCorrected && this.#wantedMs !== undefined) this.#send(postmaster);
     if (mistake === undefined && (this.#wantedMs ?? 0) <= startedMs) this.#wantedMs = undefined;
     if (mistake === before) return;
     if (mistake === undefined) this.#options.note?.('the configuration files of PostgreSQL are valid again');
     else this.#options.note?.(`PostgreSQL ignores every reload until this is corrected: ${mistake}`, 'ERROR');
     this.#onChange();
+  }
+
+  #isRested(): boolean {
+    return this.#options.clock.bootMs() - this.#signalledMs >= SOON_MS;
+  }
+
+  /** The server may have exited since it was seen, which must not fail the observation. */
+  #sendDeferred(postmaster: PostmasterId): void {
+    try {
+      this.#send(postmaster);
+    } catch (error) {
+      this.#options.note?.(reasonOf(error), 'WARNING');
+    }
   }
 
   #send(postmaster: PostmasterId): void {
