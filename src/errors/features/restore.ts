@@ -162,6 +162,11 @@ export const RESTORE_ERRORS = {
     message: 'restore {id} on {member} has not finished',
     hint: RESUME_OR_UNDO,
   }),
+  invalidDatabase: defineError({
+    code: 'KN0244',
+    message: 'the restore on {member} is waiting for a confirmation, and the cluster has not been stopped. {notes}',
+    hint: RESUME_OR_UNDO,
+  }),
   nothingToContinue: defineError({
     code: 'KN0236',
     message: 'there is nothing to {action}: {reason}',

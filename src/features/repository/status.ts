@@ -250,6 +250,8 @@ export const DRILL_FACTS = z.object({
   queries: z.number(),
   /** Set for a kept backup that was only extracted and checked against its checksums: why PostgreSQL could not be started on it. */
   not_started: z.string().optional(),
+  /** One for each database that is invalid in the restored copy. */
+  notes: z.array(z.string()).optional(),
 });
 export type DrillFacts = Shape<typeof DRILL_FACTS>;
 

@@ -12,6 +12,9 @@ import { checkVersion } from './versions.ts';
 
 const route = routesOf<Restorer>(({ detail }) => refused(409, RESTORE_ERRORS.usage({ reason: detail })));
 
+/** This is in the query, because members before 0.12.0 refuse an unknown field in the body. */
+const ASK = z.object({ ask: z.stringbool().default(false) });
+
 export const restoreFeature: Feature<'restore', Restorer> = {
   name: 'restore',
   routes: [
@@ -28,14 +31,16 @@ export const restoreFeature: Feature<'restore', Restorer> = {
     }),
     route({
       ...RESTORE_API.start,
-      doc: 'Start a restore on this member, with the same body as for a plan. Returns a task.',
+      doc: 'Start a restore on this member, with the same body as for a plan. Returns a task. With `ask=true`, the task fails with `KN0244` if the target leaves a database invalid. The restore can then be resumed or undone.',
       body: RESTORE_REQUEST,
-      handle: async ({ body, caller }, restorer) => accepted(await restorer.start(body, caller)),
+      query: ASK,
+      handle: async ({ body, query, caller }, restorer) => accepted(await restorer.start(body, caller, query.ask)),
     }),
     route({
       ...RESTORE_API.resume,
-      doc: 'Continue an interrupted restore. Returns a task.',
-      handle: async ({ caller }, restorer) => accepted(await restorer.resume(caller)),
+      doc: 'Continue an interrupted restore. Returns a task. `ask` is as for the start.',
+      query: ASK,
+      handle: async ({ query, caller }, restorer) => accepted(await restorer.resume(caller, query.ask)),
     }),
     route({
       ...RESTORE_API.undo,

@@ -69,18 +69,19 @@ export class Restorer {
     return plan;
   }
 
-  start(request: RestoreRequest, requestedBy: string | undefined): Promise<TaskRecord> {
+  start(request: RestoreRequest, requestedBy: string | undefined, canAsk: boolean): Promise<TaskRecord> {
     const about = { requestedBy, detail: `to ${targetText(request.target)}` };
     return request.inspect === true
       ? this.#run('inspect', { ...about, withoutEtcd: 'continue' }, (host, { progress }) =>
           inspect(host, request, progress),
         )
-      : this.#run('restore', about, (host, operation) => startRestore(host, request, operation));
+      : this.#run('restore', about, (host, operation) => startRestore(host, request, operation, canAsk));
   }
 
   /** If the restore is still running, returns its task. */
-  resume(requestedBy: string | undefined): Promise<TaskRecord> {
-    return this.#restoring()?.task ?? this.#run('restore', { requestedBy }, resumeRestore);
+  resume(requestedBy: string | undefined, canAsk: boolean): Promise<TaskRecord> {
+    const work: Work = (host, operation) => resumeRestore(host, operation, canAsk);
+    return this.#restoring()?.task ?? this.#run('restore', { requestedBy }, work);
   }
 
   /** Cancels a running restore first, which rolls it back if it has not replaced the data. */

@@ -51,7 +51,7 @@ export const RESTORE_OUTCOME = z
     stopped: z.string().nullable(),
     /** The directory that keeps the replaced data. */
     kept: z.string().nullable(),
-    /** What was turned off in a copy of another cluster, or how the roles have changed. */
+    /** Which databases are invalid, what was turned off in a copy of another cluster, or how the roles have changed. */
     notes: z.array(z.string()).optional(),
     /** The users that kept their passwords. Absent if the roles were not compared with those from before the restore. */
     kept_passwords: z.array(z.string()).optional(),
@@ -78,6 +78,8 @@ export const INSPECTION = z.object({
   tls: z.boolean().optional(),
   /** False if only the superuser can log in, because the primary could not be asked. Members before 0.9 leave it out. */
   admits_users: z.boolean().optional(),
+  /** One for each database that is invalid in the copy. */
+  notes: z.array(z.string()).optional(),
 });
 export type Inspection = Shape<typeof INSPECTION>;
 

@@ -62,6 +62,7 @@ function drillLines(result: DrillResult): readonly string[] {
     `Drill of backup ${result.label} passed on ${result.member} in ${durationText(result.duration_ms)}`,
     `  restored in ${durationText(result.restore_ms)}, up to ${result.replayed_lsn}${commit}`,
     `  pg_amcheck ${result.amcheck}; queries passed: ${result.queries}`,
+    ...(result.notes ?? []),
   ];
 }
 

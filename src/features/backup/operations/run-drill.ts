@@ -19,6 +19,7 @@ import { ensureDirectory, exists } from '../../../system/write-file.ts';
 import { CopyServer } from '../../copies/copy-server.ts';
 import { TablespaceAtRisk, unlockTablespaces } from '../../restore/copy/late-tablespaces.ts';
 import { parked } from '../../copies/places.ts';
+import { invalidDatabaseNotes } from '../../restore/copy/invalid-databases.ts';
 import { prepareCopy, serverOn } from '../../restore/copy/prepare.ts';
 import { assertCanServe, openWithLibraries, promote } from '../../restore/copy/promote.ts';
 import { ServerExited } from '../../restore/copy/recover.ts';
@@ -181,14 +182,17 @@ export function exitProblem(log: string, isConsistent: boolean): Problem | undef
 async function replayedUpTo(
   server: CopyServer,
   plan: DrillPlan,
-): Promise<Pick<DrillFacts, 'replayed_lsn' | 'last_commit_at'>> {
+): Promise<Pick<DrillFacts, 'replayed_lsn' | 'last_commit_at' | 'notes'>> {
   const row = await server.sql(REPLAYED);
   const path = new WalPath({ timeline: plan.timeline, history: [] }, BigInt(String(row['segment_bytes'])));
   const [replayed, at] = [String(row['lsn']), row['at']];
-  if ((lsnFromText(replayed) ?? 0n) >= path.startOf(path.numberOf(plan.last_segment)))
-    return { replayed_lsn: replayed, last_commit_at: at instanceof Date ? at.toISOString() : null };
-  const detail = `replay ended at ${replayed}, before segment ${plan.last_segment}`;
-  throw new KornakError(BACKUP_ERRORS.replayFailed({ detail }));
+  if ((lsnFromText(replayed) ?? 0n) < path.startOf(path.numberOf(plan.last_segment))) {
+    const detail = `replay ended at ${replayed}, before segment ${plan.last_segment}`;
+    throw new KornakError(BACKUP_ERRORS.replayFailed({ detail }));
+  }
+  const notes = await invalidDatabaseNotes(server);
+  const lastCommit = at instanceof Date ? at.toISOString() : null;
+  return { replayed_lsn: replayed, last_commit_at: lastCommit, ...(notes.length > 0 && { notes }) };
 }
 
 async function runAmcheck({ setup, task, deadline }: Operation, program: string, place: SqlPlace): Promise<void> {

@@ -11,7 +11,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
 import { RESTORE_API } from '../api.ts';
 import type { RestoreRequest } from '../request.ts';
-import { INSPECTION } from '../status.ts';
+import { INSPECTION, type RestoreOutcome } from '../status.ts';
 import { memberToRestoreOn, memberWithRecord } from './choose-member.ts';
 import { confirmPlan, print } from '../../../ctl/confirm-plan.ts';
 import { actionOf, namedMember, requestOf } from './flags.ts';
@@ -59,6 +59,11 @@ function post<Body>(command: Command, endpoint: FeatureCall<Body>, body: unknown
   return call(command, { ...endpoint, body });
 }
 
+/** Without --force, the member lets the operator decide about a target that leaves a database invalid. */
+function asking<Body>({ flags }: Command, endpoint: FeatureCall<Body>): FeatureCall<Body> {
+  return { ...endpoint, params: { ask: flags.force === true ? undefined : true } };
+}
+
 function confirm(command: Command, lines: readonly string[], plan: object, question?: string): Promise<boolean> {
   const shown = { lines, document: plan, question, needsAnswer: question !== undefined };
   return confirmPlan({ ...shown, declined: RESTORE_ERRORS.notConfirmed() }, command.flags, command.session.terminal);
@@ -69,7 +74,7 @@ async function start(command: Command, request: RestoreRequest): Promise<void> {
   const plan = await post(command, RESTORE_API.plan, request);
   const question = plan.mode === 'inspect' ? undefined : `Restore cluster ${cluster}?`;
   if (!(await confirm(command, planLines(plan, request.exclusive === true), plan, question))) return;
-  const task = await post(command, RESTORE_API.start, request);
+  const task = await post(command, asking(command, RESTORE_API.start), request);
   if (plan.mode !== 'inspect') return finish(command, { plan }, task);
   const result = await followTask(session, member, { ...RESTORE_API.start, result: INSPECTION }, task);
   print(command, inspectionLines(result), { plan, result });
@@ -83,7 +88,7 @@ async function resume(command: Command): Promise<void> {
     session.terminal.talk('Resuming discards every commit after the target, including those since the interruption.');
     if (!(await confirm(command, [], {}, `Resume the restore of cluster ${cluster}?`))) return;
   }
-  await finish(command, {}, await post(command, RESTORE_API.resume));
+  await finish(command, {}, await post(command, asking(command, RESTORE_API.resume)));
 }
 
 async function undo(command: Command): Promise<void> {
@@ -103,11 +108,30 @@ async function finish(command: Command, document: object, task: TaskRecord): Pro
   session.terminal.talk(
     `This runs on ${member.name} even if you interrupt the command. "kornakctl restore --resume" waits again.`,
   );
-  const result = await followTask(session, member, RESTORE_API.resume, task).catch((error: unknown) => {
+  const result = await outcomeOf(command, task).catch((error: unknown) => {
+    if (!(error instanceof Refusal) || error.problem.code !== RESTORE_ERRORS.invalidDatabase.code) throw error;
+    return askToGoOn(command, error.message);
+  });
+  print(command, outcomeLines(cluster, result), { ...document, result });
+}
+
+function outcomeOf({ session, member }: Command, task: TaskRecord): Promise<RestoreOutcome> {
+  return followTask(session, member, RESTORE_API.resume, task).catch((error: unknown) => {
     if (!(error instanceof Refusal) || !LOST.has(error.problem.code)) throw error;
     throw new Refusal(RESTORE_ERRORS.interrupted({ member: member.name, detail: error.message }));
   });
-  print(command, outcomeLines(cluster, result), { ...document, result });
+}
+
+/** A question that gets no answer counts as declined, so that no unfinished restore stays behind. */
+async function askToGoOn(command: Command, warning: string): Promise<RestoreOutcome> {
+  command.session.terminal.talk(`Warning: ${warning}`);
+  try {
+    await confirm(command, [], {}, `Restore cluster ${command.cluster} to this target anyway?`);
+  } catch (error) {
+    await outcomeOf(command, await post(command, RESTORE_API.undo, { action: 'abort' }));
+    throw error;
+  }
+  return outcomeOf(command, await post(command, RESTORE_API.resume));
 }
 
 async function endInspections(command: Command, members: readonly Member[]): Promise<void> {

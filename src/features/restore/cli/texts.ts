@@ -123,6 +123,7 @@ export function inspectionLines(inspection: Inspection): readonly string[] {
       : `It also listens on 127.0.0.1:${port}, for the users that pg_hba.conf allows without TLS.`;
   return [
     `The copy is open read-only; recovery stopped ${stopped}.`,
+    ...(inspection.notes ?? []),
     `Connect on ${member} with: kornakctl psql --inspection`,
     `Other programs connect like this: sudo -u ${shellQuote(account)} psql -h ${shellQuote(socketDir)} -p ${port} -U ${shellQuote(user)} -d postgres`,
     inspection.admits_users === false

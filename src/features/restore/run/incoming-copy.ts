@@ -2,6 +2,7 @@
 import type { NewData } from '../../../core/stop/writes.ts';
 import { readSharedConfig } from '../../../postgres/access/conf/shared-config-file.ts';
 import { adoptConfiguration } from '../copy/copy-files.ts';
+import { invalidDatabaseNotes } from '../copy/invalid-databases.ts';
 import { CopyServer } from '../../copies/copy-server.ts';
 import { parked } from '../../copies/places.ts';
 import { discardCopy, type Preparation, prepareCopy, serverOn } from '../copy/prepare.ts';
@@ -25,6 +26,8 @@ export interface Recovered {
   /** The highest timeline number in the copy and its archive. */
   readonly highestTimeline: number;
   readonly notes?: readonly string[] | undefined;
+  /** A note for each database that is invalid in the copy. */
+  readonly invalid?: readonly string[];
   promote(aboveTimeline: number): Promise<void>;
 }
 
@@ -60,6 +63,7 @@ export function incomingCopy(host: Host, { label, request }: CopyState): Incomin
     async recover(preparation) {
       const { server, stopped } = await prepareCopy(host, preparation);
       await assertCanServe(server);
+      const invalid = request === undefined ? [] : await invalidDatabaseNotes(server);
       // The promotion would otherwise write them while the cluster is stopped.
       if (request !== undefined && host.member.status()?.leader !== undefined) {
         preparation.progress({ phase: 'writing the buffers to disk' });
@@ -73,7 +77,13 @@ export function incomingCopy(host: Host, { label, request }: CopyState): Incomin
       const { checkpointTimeline, minRecoveryEndTimeline } = (await server.control()).control;
       const archived = state.extracted?.highestTimeline ?? 0;
       const highestTimeline = Math.max(archived, checkpointTimeline, minRecoveryEndTimeline);
-      return { stopped, highestTimeline, notes, promote: (above) => promote(server, above, changesFor(state)) };
+      return {
+        stopped,
+        highestTimeline,
+        notes,
+        invalid,
+        promote: (above) => promote(server, above, changesFor(state)),
+      };
     },
     async finishPromotion(state, above) {
       const idle = await serverOn(host, label);

@@ -18,14 +18,15 @@ function newId(): string {
   return new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '');
 }
 
-export function startRestore(
+export async function startRestore(
   host: Host,
   request: RestoreRequest,
   operation: RunningOperation,
+  canAsk = false,
 ): Promise<RestoreOutcome> {
   const id = newId();
   const journal = { id, label: `restore-${id}`, request, tablespaces: [], missed: [] };
-  return begin(host, journal, operation);
+  return (await begin(host, journal, operation)).complete(canAsk);
 }
 
 /** The claim comes first, so that it cannot overwrite the journal of a restore that is still unfinished. */
@@ -34,7 +35,7 @@ async function begin(
   fresh: Omit<Journal, 'hadPrimary'>,
   operation: RunningOperation,
   undoes?: string,
-): Promise<RestoreOutcome> {
+): Promise<Run> {
   const journal = { ...fresh, hadPrimary: host.member.status()?.leader !== undefined };
   const [earlier, run] = [await readRecord(host, 'journal'), unfinishedRestore(await readView(host))];
   // A request that no record names would count as a running restore of version 0.2.0.
@@ -46,13 +47,13 @@ async function begin(
   const text =
     request === undefined ? `undoing restore ${undoes}` : `restoring the cluster to ${targetText(request.target)}`;
   host.context.publish({ kind: 'restore.started', text, evidence: { id: journal.id } });
-  return new Run(host, journal, operation).complete();
+  return new Run(host, journal, operation);
 }
 
-export async function resumeRestore(host: Host, operation: RunningOperation): Promise<RestoreOutcome> {
+export async function resumeRestore(host: Host, operation: RunningOperation, canAsk: boolean): Promise<RestoreOutcome> {
   const journal = await readRecord(host, 'journal');
   if (journal === undefined) throw nothingTo('resume', `${host.context.name} has no record of an unfinished restore`);
-  return new Run(host, journal, operation).complete();
+  return new Run(host, journal, operation).complete(canAsk);
 }
 
 /** What `undoRestore` would do. */
@@ -87,7 +88,7 @@ export async function undoRestore(
     throw nothingTo('undo', `${host.context.name} does not keep the data from before the last restore`);
   if (kind !== confirmed) throw nothingTo('undo', 'the restore has progressed since it was confirmed; ask again');
   const journal = { id: newId(), label: keptLabelOf(last.id), undone: last, tablespaces: [], missed: [] };
-  return begin(host, journal, operation, last.id);
+  return (await begin(host, journal, operation, last.id)).complete();
 }
 
 async function abort(host: Host, run: RestoreRun | undefined, operation: RunningOperation): Promise<RestoreOutcome> {

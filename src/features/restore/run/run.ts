@@ -32,6 +32,9 @@ const DATA_SIZE_MS = 10_000;
 /** 10 MB/s, at which even a slow network copies the data to each replica. */
 const CLONE_BYTES_PER_MS = 10_000;
 
+/** The copy is kept at its target, so that the operator can resume or undo the restore. */
+class NeedsConfirmation extends Refusal {}
+
 export function keptLabelOf(id: string): string {
   return `before-restore-${id}`;
 }
@@ -64,16 +67,20 @@ export class Run {
     this.#stop = host.context.clusterStop({ id: journal.id });
   }
 
-  /** A failure before the exchange is rolled back. If the feature host is stopping, everything stays ready to resume. */
-  async complete(): Promise<RestoreOutcome> {
+  /**
+   * A failure before the exchange is rolled back. If the feature host is stopping, everything stays ready to resume. It also does
+   * with `canAsk`, if the target leaves a database invalid.
+   */
+  async complete(canAsk = false): Promise<RestoreOutcome> {
     const { context } = this.#host;
     const data = { run: this.#journal.id };
     if (this.#journal.exchange !== undefined) await this.#operation.passPointOfNoReturn({ data, ...STOPPED });
     else
       try {
         await this.#operation.confirm({ data });
-        await this.#promoteCopy();
+        await this.#promoteCopy(canAsk);
       } catch (error) {
+        if (error instanceof NeedsConfirmation) throw error;
         if (context.signal.aborted) await this.#copy.kill();
         else await this.#orInterrupted(this.#rollBackAfter(error));
         throw this.#journal.overwritten === undefined ? error : withOverwriteHint(this.#host, error);
@@ -142,14 +149,14 @@ export class Run {
     await this.rollBack();
   }
 
-  async #promoteCopy(): Promise<void> {
+  async #promoteCopy(canAsk: boolean): Promise<void> {
     const { dataDir, binaries, signal } = this.#host;
     const { id, label, aboveTimeline } = this.#journal;
     this.#stop.assertOwned(await readView(this.#host));
     if (aboveTimeline !== undefined) await this.#operation.confirm(STOPPED);
     await this.#copy.kill();
     if (aboveTimeline === undefined || !(await this.#copy.finishPromotion(this.#journal, aboveTimeline)))
-      await this.#recoverAndPromote();
+      await this.#recoverAndPromote(canAsk);
     if (this.#journal.overwritten === undefined) await settleUnfinishedWork(this.#host);
     const view = await readView(this.#host);
     const { initialize, last } = view;
@@ -162,15 +169,27 @@ export class Run {
     await this.#update({ promoted: { ...data, major, previous }, exchange: { moves, done: 0 } });
   }
 
-  async #recoverAndPromote(): Promise<void> {
+  async #recoverAndPromote(canAsk: boolean): Promise<void> {
     const { progress } = this.#operation;
     const update = (change: Partial<Journal>): Promise<void> => this.#update(change);
     await giveUpData(this.#host, { journal: this.#journal, update, operation: this.#operation, stop: this.#stop });
     const recovered = await this.#copy.recover({ state: () => this.#journal, update, progress });
+    const { invalid = [] } = recovered;
+    if (canAsk && invalid.length > 0) await this.#askAbout(invalid);
     const aboveTimeline = this.#journal.aboveTimeline ?? (await this.#stopCluster(recovered.highestTimeline));
-    await this.#update({ aboveTimeline, stopped: recovered.stopped, notes: recovered.notes });
+    const notes = invalid.length === 0 ? recovered.notes : [...invalid, ...(recovered.notes ?? [])];
+    await this.#update({ aboveTimeline, stopped: recovered.stopped, notes });
     progress({ phase: 'promoting the restored copy' });
     await recovered.promote(aboveTimeline);
+  }
+
+  /** Without a target there is nothing else to choose, and a cluster that has stopped must not wait for an answer. */
+  async #askAbout(invalid: readonly string[]): Promise<void> {
+    const { request, aboveTimeline } = this.#journal;
+    if (request?.target.kind === 'latest' || aboveTimeline !== undefined) return;
+    await this.#copy.kill();
+    const member = this.#host.context.name;
+    throw new NeedsConfirmation(RESTORE_ERRORS.invalidDatabase({ member, notes: invalid.join(' ') }));
   }
 
   async #stopCluster(highestTimeline: number): Promise<number> {
