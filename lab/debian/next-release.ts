@@ -2,7 +2,7 @@
 import { imageOf, INDEX_REPOSITORY, RELEASES } from '../machines/images.ts';
 import { cached, downloadScript } from './cache.ts';
 
-const BUILD = `${downloadScript(`postgresql-${RELEASES[13].postgres} keepalived logrotate`, '$base', '$servers/var/lib/dpkg/status')}
+const BUILD = `${downloadScript(`postgresql-${RELEASES[13].postgres} keepalived logrotate tzdata-legacy`, '$base', '$servers/var/lib/dpkg/status')}
 apt-get -qq -c apt.conf full-upgrade --download-only
 for file in archives/*.deb; do mv "$file" "result/$(dpkg-deb --field "$file" Package).deb"; done
 cd result

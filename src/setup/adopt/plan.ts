@@ -93,7 +93,7 @@ class AdoptionPlanner {
     const { observation, base, packageFile } = this.#input;
     const { sources, record, isUntouched } = this.#adoption;
     const install = observation.hosts.flatMap((host) => {
-      const actions = installActions(host, base.spec, base.fixed['postgresql.version'], packageFile).filter(
+      const actions = installActions(host, base, packageFile).filter(
         ({ kind }) => this.#source(host) === undefined || kind !== 'dataDirectory',
       );
       return on(host, ...accountActions(host, observation), ...actions);

@@ -5,6 +5,7 @@ import { type CommonAction, type Plan, type Stage, type Step, stepsOf } from '..
 import {
   accountScript,
   checkExtensions,
+  checkTablespace,
   checkParameters,
   disableStockScript,
   install,
@@ -55,6 +56,7 @@ const EXECUTORS: Executors<CommonAction> = {
   checkPgbouncer: (runner) =>
     runner.change(script('apply/try-pgbouncer.sh', ...settingLines(runner.context.spec.proxy.pgbouncer))),
   checkExtensions: (runner, { files }) => checkExtensions(runner, files),
+  checkTablespace: (runner, { path }) => checkTablespace(runner, path),
   watchdogDevice: (runner, { device }) => runner.change(watchdogScript(device)),
   dataDirectory: (runner, { path }) => runner.change(script('apply/directory.sh', 'data', path, stateDirOf(path))),
   repositoryDirectory: (runner, { path }) => runner.change(script('apply/directory.sh', 'repository', path)),

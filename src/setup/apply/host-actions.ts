@@ -76,6 +76,14 @@ export async function checkExtensions(runner: StepRunner, files: readonly string
     throw new Refusal(SETUP_ERRORS.extensionMissing({ host: hostLabel(runner.host), files: missing }));
 }
 
+/** A clone creates a missing directory if it may, so the nearest directory that exists decides. */
+export async function checkTablespace(runner: StepRunner, path: string): Promise<void> {
+  const test = 'dir=$1; until [ -e "$dir" ]; do dir=$(dirname "$dir"); done; [ -w "$dir" ] || echo unusable';
+  const { stdout } = await runner.try(shellCommand('runuser', '-u', 'postgres', '--', 'sh', '-c', test, 'sh', path));
+  if (stdout.includes('unusable'))
+    throw new Refusal(SETUP_ERRORS.tablespaceMissing({ host: hostLabel(runner.host), path }));
+}
+
 /** Debian's package accepts an existing account, and creates its home directory. */
 export function accountScript(uid: number, gid: number | undefined): string {
   return `getent group postgres || groupadd --system ${gid === undefined ? '' : `--gid ${gid}`} postgres

@@ -150,6 +150,8 @@ export interface Catalog {
   readonly databases: readonly string[];
   /** The owner of each database. */
   readonly owners?: Readonly<Record<string, string>>;
+  /** The directories of the tablespaces outside the data directory. */
+  readonly tablespaces?: readonly string[];
   readonly hasPoolerAccess: boolean;
   /** Some database has PgBouncer's lookup function of releases up to 0.7. */
   readonly hasOldLookup?: boolean;

@@ -41,6 +41,7 @@ const CATALOG_SQL = `SELECT json_build_object(
   'roleStates', (SELECT json_object_agg(rolname, json_build_object('canCreateDb', rolcreatedb, 'connectionLimit', rolconnlimit,
     'canCreateRole', rolcreaterole, 'settings', coalesce(rolconfig, '{}'))) FROM pg_roles),
   'verifiers', (SELECT json_object_agg(rolname, coalesce(rolpassword, '')) FROM pg_authid WHERE rolcanlogin),
+  'tablespaces', ARRAY(SELECT pg_tablespace_location(oid) FROM pg_tablespace WHERE pg_tablespace_location(oid) LIKE '/%' ORDER BY 1),
   'dataBytes', pg_tablespace_size('pg_default'))`;
 
 export function kornakctl(...args: readonly string[]): string {

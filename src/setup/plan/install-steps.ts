@@ -2,16 +2,34 @@
 import { settingLines } from '../../features/routing/pgbouncer/config.ts';
 import { type ClusterSpec, repositoryPaths } from '../cluster-file/cluster-spec.ts';
 import { extensionFiles } from '../cluster-file/extensions.ts';
-import { isRunning, type ObservedHost, ownSystemId, type StockService } from '../observe/facts.ts';
+import { isRunning, type Observation, type ObservedHost, ownSystemId, type StockService } from '../observe/facts.ts';
 import { REPLACEMENTS, STOCK_UNITS, stockClusterUnit } from '../observe/stock-services.ts';
+import type { BlueprintBase } from '../render/blueprint.ts';
 import { portsOf } from '../render/firewall-files.ts';
 import { KORNAK_PACKAGE, packagesOf } from '../render/host-setup.ts';
 import { defaultDataDir, PATHS, UNITS } from '../render/layout.ts';
 import { sourceActions } from './source-steps.ts';
 import type { Action } from './step.ts';
 
+const LEGACY_TIME_ZONES = 'tzdata-legacy';
+
 export function missingPackages(host: ObservedHost, spec: ClusterSpec, version: number): readonly string[] {
   return packagesOf(host, spec, version).filter((name) => !host.facts.packages.has(name));
+}
+
+/**
+ * The packages that a node gets where apt offers them. Debian 13 and Ubuntu 24.04 keep time zones such as US/Eastern in tzdata-legacy,
+ * and without it, a database's sessions silently get UTC. It only joins other packages, so that it never makes a plan need apt.
+ */
+export function optionalPackages(host: ObservedHost, spec: ClusterSpec, version: number): readonly string[] {
+  const isInstalling = host.roles.includes('database') && missingPackages(host, spec, version).length > 0;
+  return isInstalling && !host.facts.packages.has(LEGACY_TIME_ZONES) ? [LEGACY_TIME_ZONES] : [];
+}
+
+/** A node that is still to be cloned needs the directory of each tablespace. Setup cannot know which disk it belongs on. */
+export function tablespaceChecks({ roles, facts }: ObservedHost, { cluster }: Observation): readonly Action[] {
+  if (!roles.includes('database') || ownSystemId(facts) !== undefined) return [];
+  return (cluster?.catalog?.tablespaces ?? []).map((path) => ({ kind: 'checkTablespace', path }));
 }
 
 /** The stock services that are on, and that one of ours replaces. */
@@ -39,11 +57,12 @@ export function moveStockActions(
 /** Without `packageFile`, a host that lacks Kornak gets it from apt. */
 export function installActions(
   host: ObservedHost,
-  spec: ClusterSpec,
-  version: number,
+  { spec, fixed, versions }: Pick<BlueprintBase, 'spec' | 'fixed' | 'versions'>,
   packageFile: string | undefined,
 ): readonly Action[] {
-  const missing = missingPackages(host, spec, version);
+  const version = fixed['postgresql.version'];
+  const offered = optionalPackages(host, spec, version).filter((name) => versions?.get(host.name)?.has(name) === true);
+  const missing = [...missingPackages(host, spec, version), ...offered];
   const startedBy: Readonly<Record<string, string>> = {
     [`postgresql-${version}`]: stockClusterUnit(version),
     'etcd-server': STOCK_UNITS.etcd,

@@ -15,7 +15,7 @@ import { EtcdModel } from './etcd-model.ts';
 import { stopAtOldAddress } from './new-address.ts';
 import { HostModel, lacksGate } from './host-model.ts';
 import { hostNotes } from './host-notes.ts';
-import { installActions } from './install-steps.ts';
+import { installActions, tablespaceChecks } from './install-steps.ts';
 import { withLookupChange } from './lookup-change.ts';
 import { extensionActions, versionChange } from './major-upgrade.ts';
 import { candidatesFor, checkGoodCopyStays, clusterFacts, lastCopies, withTagsOf } from './node-removal.ts';
@@ -147,7 +147,7 @@ class Planner {
   #install(): void {
     const { observation, base, packageFile } = this.#input;
     const steps = observation.hosts.flatMap((host) => {
-      const actions = installActions(host, base.spec, base.fixed['postgresql.version'], packageFile);
+      const actions = [...installActions(host, base, packageFile), ...tablespaceChecks(host, observation)];
       return [...accountActions(host, observation), ...actions, ...repositoryChecks(host, base, observation)].map(
         (action) => this.#modelOf(host)?.step(action) ?? { ...action, host },
       );

@@ -39,6 +39,7 @@ const TITLES: Titles = {
   checkParameters: () => 'check the names in postgresql.parameters',
   checkPgbouncer: () => 'try the settings in proxy.pgbouncer',
   checkExtensions: () => 'check that the extensions are installed',
+  checkTablespace: ({ path }) => `check the tablespace directory ${path}, which you must create for postgres first`,
   watchdogDevice: ({ device }) =>
     `give ${device} to postgres${device === '/dev/watchdog' ? ', and load softdog if it is missing' : ''}`,
   dataDirectory: ({ path }) => `let postgres create ${path} and ${stateDirOf(path)}`,

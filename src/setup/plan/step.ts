@@ -32,6 +32,7 @@ export type CommonAction =
   | { readonly kind: 'checkParameters' }
   | { readonly kind: 'checkPgbouncer' }
   | { readonly kind: 'checkExtensions'; readonly files: readonly string[] }
+  | { readonly kind: 'checkTablespace'; readonly path: string }
   | { readonly kind: 'watchdogDevice'; readonly device: string }
   | { readonly kind: 'dataDirectory'; readonly path: string }
   | { readonly kind: 'repositoryDirectory'; readonly path: string }

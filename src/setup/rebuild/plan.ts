@@ -29,16 +29,13 @@ export function hasAgent({ facts }: Pick<ObservedHost, 'facts'>): boolean {
 
 /** `source` is undefined once a node has the data. An ordinary plan follows this one. */
 export function planRebuild({ observation, base, packageFile }: PlanInput, source: Source | undefined): Plan {
-  const [{ hosts }, { spec, fixed, hardware }, blueprint] = [observation, base, finalBlueprint(base)];
+  const [{ hosts }, { spec, hardware }, blueprint] = [observation, base, finalBlueprint(base)];
   const models = hosts.map((host) => new HostModel(host, host.facts));
   const onNode = (action: Action): readonly Step[] =>
     models.filter(({ host }) => isSameHost(host, restoringNode(hosts))).map((model) => model.step(action));
   const install = (model: HostModel): readonly Step[] => {
     const host = { ...model.host, facts: model.facts };
-    return [
-      ...accountActions(host, observation),
-      ...installActions(host, spec, fixed['postgresql.version'], packageFile),
-    ]
+    return [...accountActions(host, observation), ...installActions(host, base, packageFile)]
       .filter(({ kind }) => kind !== 'repositoryDirectory' || spec.rebuild?.isRehearsal === false)
       .map((action) => model.step(action));
   };
