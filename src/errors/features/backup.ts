@@ -144,7 +144,7 @@ export const BACKUP_ERRORS = {
   labelTooEarly: defineError({
     code: 'KN0131',
     message: "the new backup's label would precede one in the repository's history: {detail}",
-    hint: 'check that the clocks of all members agree, and run "kornakctl backup create --type full"',
+    hint: 'pgBackRest makes labels from the local time, so compare the clocks and time zones of all members with "timedatectl"; backups work again when the local time has passed the newest label',
   }),
   walNotSupplied: defineError({
     code: 'KN0132',
