@@ -6,7 +6,7 @@ export const historyCommand = command('history [cluster]', {
   summary: 'List the past leaders and their timelines',
   examples: ['--format csv'],
   similar: ['stats load', 'events'],
-  page: 'docs/guide.md',
+  page: 'docs/troubleshoot/failover.md#past-failovers',
   placement: 'reads',
   options: { ...FORMAT, ...JSON_ROWS },
 }).run(async (input, session) => (await import('./history.ts')).history(input, session));
