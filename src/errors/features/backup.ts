@@ -144,7 +144,7 @@ export const BACKUP_ERRORS = {
   labelTooEarly: defineError({
     code: 'KN0131',
     message: "the new backup's label would precede one in the repository's history: {detail}",
-    hint: 'pgBackRest makes labels from the local time, so compare the clocks and time zones of all members with "timedatectl"; backups work again when the local time has passed the newest label',
+    hint: 'pgBackRest makes labels from the local time, so give all members the same time and time zone with "timedatectl"; backups work again when the local time has passed the newest label',
   }),
   walNotSupplied: defineError({
     code: 'KN0132',

@@ -167,6 +167,11 @@ export const RESTORE_ERRORS = {
     message: 'the restore on {member} is waiting for a confirmation, and the cluster has not been stopped. {notes}',
     hint: RESUME_OR_UNDO,
   }),
+  targetDeclined: defineError({
+    code: 'KN0245',
+    message: 'the restore was undone before it stopped the cluster',
+    hint: 'repeat it with the target that the warning describes; a member that --overwrite has emptied is cloned again',
+  }),
   nothingToContinue: defineError({
     code: 'KN0236',
     message: 'there is nothing to {action}: {reason}',

@@ -78,10 +78,9 @@ export async function checkExtensions(runner: StepRunner, files: readonly string
 
 /** A clone creates a missing directory if it may, so the nearest directory that exists decides. */
 export async function checkTablespace(runner: StepRunner, path: string): Promise<void> {
-  const test = 'dir=$1; until [ -e "$dir" ]; do dir=$(dirname "$dir"); done; [ -w "$dir" ] || echo unusable';
-  const { stdout } = await runner.try(shellCommand('runuser', '-u', 'postgres', '--', 'sh', '-c', test, 'sh', path));
-  if (stdout.includes('unusable'))
-    throw new Refusal(SETUP_ERRORS.tablespaceMissing({ host: hostLabel(runner.host), path }));
+  const test = 'dir=$1; until [ -e "$dir" ]; do dir=$(dirname "$dir"); done; [ -w "$dir" ]';
+  const { isOk } = await runner.try(shellCommand('runuser', '-u', 'postgres', '--', 'sh', '-c', test, 'sh', path));
+  if (!isOk) throw new Refusal(SETUP_ERRORS.tablespaceMissing({ host: hostLabel(runner.host), path }));
 }
 
 /** Debian's package accepts an existing account, and creates its home directory. */

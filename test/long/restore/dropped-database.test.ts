@@ -39,7 +39,7 @@ test.skipIf(!HAS_PGBACKREST)('the restore asks, and names a target that works', 
 
   expect(await answering('y\ny\n', ...target, ...onOldTimeline)).toMatchObject({
     code: 0,
-    stdout: expect.stringContaining(INVALID),
+    stdout: expect.stringContaining(advised.join(' ')),
   });
   expect(await ctl(leader, 'backup', 'create')).toContain('finished');
   expect(await ctl(leader, 'backup', 'drill')).toContain(INVALID);

@@ -106,7 +106,7 @@ async function undo(command: Command): Promise<void> {
 async function finish(command: Command, document: object, task: TaskRecord): Promise<void> {
   const { session, member, cluster } = command;
   session.terminal.talk(
-    `This runs on ${member.name} even if you interrupt the command. "kornakctl restore --resume" waits again.`,
+    `This runs on ${member.name} even if you interrupt the command. "kornakctl restore --resume" waits again, and asks any question that has come up.`,
   );
   const result = await outcomeOf(command, task).catch((error: unknown) => {
     if (!(error instanceof Refusal) || error.problem.code !== RESTORE_ERRORS.invalidDatabase.code) throw error;
@@ -122,11 +122,13 @@ function outcomeOf({ session, member }: Command, task: TaskRecord): Promise<Rest
   });
 }
 
-/** A question that gets no answer counts as declined, so that no unfinished restore stays behind. */
+/** The end of the input counts as no. If the command is killed instead, the restore waits for --resume or --undo. */
 async function askToGoOn(command: Command, warning: string): Promise<RestoreOutcome> {
-  command.session.terminal.talk(`Warning: ${warning}`);
+  const { session, cluster, flags } = command;
+  session.terminal.talk(`Warning: ${warning}`);
+  const question = `Restore cluster ${cluster} to this target anyway?`;
   try {
-    await confirm(command, [], {}, `Restore cluster ${command.cluster} to this target anyway?`);
+    await confirmPlan({ question, declined: RESTORE_ERRORS.targetDeclined() }, flags, session.terminal);
   } catch (error) {
     await outcomeOf(command, await post(command, RESTORE_API.undo, { action: 'abort' }));
     throw error;

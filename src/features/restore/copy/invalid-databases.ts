@@ -27,7 +27,7 @@ export async function invalidDatabaseNotes(server: CopyServer): Promise<readonly
     const mark = lastMarkIn(records, ctid);
     const remedy =
       mark === undefined
-        ? 'To get it back, restore to an earlier target, with at least one commit between that target and the DROP.'
+        ? 'To get it back, restore to an earlier target, with at least one commit between that target and the DROP. If it was meant to be dropped, drop it again.'
         : `To get it back, restore with the target "--to-lsn ${mark} --exclusive".`;
     return `Database "${name}" is invalid in this data and cannot be used, because a DROP DATABASE had begun. ${remedy}`;
   });

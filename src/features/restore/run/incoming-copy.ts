@@ -26,13 +26,12 @@ export interface Recovered {
   /** The highest timeline number in the copy and its archive. */
   readonly highestTimeline: number;
   readonly notes?: readonly string[] | undefined;
-  /** A note for each database that is invalid in the copy. */
-  readonly invalid?: readonly string[];
   promote(aboveTimeline: number): Promise<void>;
 }
 
 export interface IncomingCopy {
-  recover(preparation: Preparation): Promise<Recovered>;
+  /** `onInvalid` gets a note for each database that is invalid in the copy, if there is one. */
+  recover(preparation: Preparation, onInvalid: (notes: readonly string[]) => Promise<void>): Promise<Recovered>;
   /** Returns false if no earlier attempt got as far as the new timeline. */
   finishPromotion(state: CopyState, aboveTimeline: number): Promise<boolean>;
   /** Gives the promoted copy the member's configuration. */
@@ -60,10 +59,12 @@ export function incomingCopy(host: Host, { label, request }: CopyState): Incomin
   const changesFor = (state: CopyState): readonly string[] =>
     isSeparate(state) ? [DETACH_SUBSCRIPTIONS] : passwordStatements(state.passwords);
   return {
-    async recover(preparation) {
+    async recover(preparation, onInvalid) {
       const { server, stopped } = await prepareCopy(host, preparation);
       await assertCanServe(server);
       const invalid = request === undefined ? [] : await invalidDatabaseNotes(server);
+      // This comes first, because a resumed restore could not find the mark of the DROP before a newer restartpoint.
+      if (invalid.length > 0) await onInvalid(invalid);
       // The promotion would otherwise write them while the cluster is stopped.
       if (request !== undefined && host.member.status()?.leader !== undefined) {
         preparation.progress({ phase: 'writing the buffers to disk' });
@@ -71,19 +72,14 @@ export function incomingCopy(host: Host, { label, request }: CopyState): Incomin
       }
       if (!isSeparate(preparation.state())) await recordPasswords(server, preparation);
       const state = preparation.state();
-      const notes = isSeparate(state)
+      const changes = isSeparate(state)
         ? separationNotes(replicationFrom(await server.sql(REPLICATION)), await schedulersOf(host, server.dir))
         : state.passwords?.notes;
+      const notes = invalid.length === 0 ? changes : [...invalid, ...(changes ?? [])];
       const { checkpointTimeline, minRecoveryEndTimeline } = (await server.control()).control;
       const archived = state.extracted?.highestTimeline ?? 0;
       const highestTimeline = Math.max(archived, checkpointTimeline, minRecoveryEndTimeline);
-      return {
-        stopped,
-        highestTimeline,
-        notes,
-        invalid,
-        promote: (above) => promote(server, above, changesFor(state)),
-      };
+      return { stopped, highestTimeline, notes, promote: (above) => promote(server, above, changesFor(state)) };
     },
     async finishPromotion(state, above) {
       const idle = await serverOn(host, label);

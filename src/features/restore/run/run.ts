@@ -173,12 +173,11 @@ export class Run {
     const { progress } = this.#operation;
     const update = (change: Partial<Journal>): Promise<void> => this.#update(change);
     await giveUpData(this.#host, { journal: this.#journal, update, operation: this.#operation, stop: this.#stop });
-    const recovered = await this.#copy.recover({ state: () => this.#journal, update, progress });
-    const { invalid = [] } = recovered;
-    if (canAsk && invalid.length > 0) await this.#askAbout(invalid);
+    const recovered = await this.#copy.recover({ state: () => this.#journal, update, progress }, async (invalid) => {
+      if (canAsk) await this.#askAbout(invalid);
+    });
     const aboveTimeline = this.#journal.aboveTimeline ?? (await this.#stopCluster(recovered.highestTimeline));
-    const notes = invalid.length === 0 ? recovered.notes : [...invalid, ...(recovered.notes ?? [])];
-    await this.#update({ aboveTimeline, stopped: recovered.stopped, notes });
+    await this.#update({ aboveTimeline, stopped: recovered.stopped, notes: recovered.notes });
     progress({ phase: 'promoting the restored copy' });
     await recovered.promote(aboveTimeline);
   }
