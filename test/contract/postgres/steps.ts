@@ -24,7 +24,7 @@ export async function disconnect(db: PostgresHarness, server: ContractServer): P
   await db.until('the stream has ended', async () => (await server.streamsFrom()) === undefined);
 }
 
-/** Waits until the client has been told that the commit succeeded. */
+/** Waits until the commit reports success. */
 export async function succeeds(db: PostgresHarness, commit: Commit): Promise<Commit> {
   await db.until('the commit no longer waits', () => commit.outcome() !== 'waiting');
   expect(commit.outcome()).toBe('acknowledged');
