@@ -26,7 +26,7 @@ test('it copies again if it has its marker, and keeps the files that are not its
   expect(await validate()).toMatchObject({ code: 0 });
 
   shell('echo path-v1 /former > "$0.kornak/unfinished-path"; echo 15 > "$0/PG_VERSION"');
-  expect(await validate()).toMatchObject({ code: 1, stderr: expect.stringMatching(/KN3302[^]*\/former/) });
+  expect(await validate()).toMatchObject({ code: 1, stderr: expect.stringMatching(/\/former.*KN3302/) });
   shell('echo path-v1 "$(realpath "$0")" > "$0.kornak/unfinished-path"; : > "$0/PG_VERSION"');
   b.start();
   await cluster.streaming();
