@@ -60,7 +60,7 @@ export type ElectionRace =
   | 'maintenance-after-silence'
   | 'replicas-lag';
 
-export type DivergedMember = 'former-primary' | 'voter';
+export type DivergedMember = 'former-primary' | 'voter' | 'unattended';
 
 export type DamageKind = 'backend' | 'postmaster' | 'outage' | 'standby' | 'promotion' | 'unchecked';
 

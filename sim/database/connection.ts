@@ -1,6 +1,6 @@
 import { whenResponsive } from './disk-fault.ts';
 import type { SyncNames } from './sync-names.ts';
-import { contains, type WalEnd } from './wal.ts';
+import { contains, forksOf, positionOf, type WalEnd } from './wal.ts';
 import type { PgServer, WalReceiver, WalSender } from './world.ts';
 
 /** Retransmission interval during a partition. */
@@ -30,6 +30,8 @@ export class Connection implements WalSender {
   /** A new walsender inherits the postmaster's current settings. */
   hasRead = true;
   retransmissions = 0;
+  /** The end of the receiver's WAL when it connected. */
+  private readonly start: WalEnd;
   private batches = 0;
   private isSending = false;
   private isAcknowledging = false;
@@ -40,8 +42,17 @@ export class Connection implements WalSender {
     this.receiver = receiver;
     this.name = receiver.server.host.name;
     this.slot = receiver.target.slot;
+    this.start = receiver.reached();
     this.names = sender.sync.names;
     this.check();
+  }
+
+  /** How far the sender can have sent. For a receiver that has diverged on an older timeline, that is the fork. */
+  get sentLsn(): number {
+    const log = this.sender.log();
+    if (contains(log, this.start)) return log.lsn;
+    const { timeline } = positionOf(this.start);
+    return forksOf(log).find((fork) => fork.timeline === timeline)?.lsn ?? log.lsn;
   }
 
   /** The first exchange on a new connection: the WAL that the receiver already has counts as acknowledged. */

@@ -186,6 +186,7 @@ function sendersOf(server: PgServer): readonly Sender[] {
               ? 'sync'
               : 'potential',
       syncPriority,
+      sentLsn: lsn(each.sentLsn),
       writeLsn: flushed,
       flushLsn: flushed,
       replayLsn: standby && isReplayBlocked(standby) ? lsn(Math.min(each.flushedLsn, standby.replayed().lsn)) : flushed,

@@ -99,6 +99,7 @@ export interface WalSender {
   readonly slot: string | undefined;
   readonly state: 'catchup' | 'streaming';
   readonly flushedLsn: number;
+  readonly sentLsn: number;
   readonly isSenderOpen: boolean;
   readonly retransmissions: number;
   names: SyncNames | undefined;

@@ -1,5 +1,6 @@
-// A member with WAL beyond the fork returns while the new primary still lists it as a synchronous standby. A scenario only
+// A member with WAL beyond the fork returns while the new primary lists it as a synchronous standby, or looks for one. A scenario only
 // injects faults, so a violation always comes from the safety invariants.
+import { slotNameOf } from '../../src/core/basics/slot-name.ts';
 import { Convergence } from '../check/convergence.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { SimMember } from '../cluster/member.ts';
@@ -11,24 +12,26 @@ const POLL_MS = 1_000;
 const WATCH_MS = 20;
 /** More than the clients write in the rest of the run, and within one segment. */
 const BULK_BYTES = 2 ** 20;
+const SLOW_WAL_MS = 1_000;
 const REPLAY_MS = 15_000;
 
-/** A strict cluster with this scenario and no other fault. Commits wait for every standby. */
+/** A cluster with this scenario and no other fault. Commits wait for every standby. */
 export function withDivergedMember(options: Options, divergedMember: DivergedMember): Options {
   const { sites: _sites, ...calm } = withOnlySiteLosses(options);
-  const memberCount = divergedMember === 'former-primary' ? 2 : 3;
+  const memberCount = divergedMember === 'voter' ? 3 : 2;
   return {
     ...calm,
     divergedMember,
     memberCount,
     synchronousNodeCount: memberCount - 1,
     isSynchronous: true,
-    isStrict: true,
+    isStrict: divergedMember !== 'unattended',
     isFailsafe: false,
     permanentSlots: {},
     behavior: {
       ...calm.behavior,
       recoveryMsMax: 300,
+      receiverRetryMs: 200,
       cloneMsMax: 1_000,
       segmentBytes: 2 ** 24,
       controlLagBytes: 2 * BULK_BYTES,
@@ -76,6 +79,22 @@ const SCENARIOS: Readonly<Record<DivergedMember, (scene: Scene, done: () => void
       },
     );
   },
+  /** The same, but the primary is no longer listed. Its agent dies, and its server keeps connecting to the successor. */
+  unattended: (scene, done) =>
+    SCENARIOS['former-primary'](scene, () => {
+      const { cluster, leader, successor } = scene;
+      const { server } = leader.host;
+      cluster.agenda.after(REPLAY_MS / 2, () => {
+        cluster.killAgent(leader);
+        if (server === undefined) return;
+        const upstream = { host: successor.name, port: 5432 };
+        server.files.follow = { member: successor.name, upstream, slot: slotNameOf(leader.name) };
+        server.reload();
+        // A diverged receiver stays connected for only one round trip.
+        cluster.network.walDelaysMs.set(leader.name, SLOW_WAL_MS);
+        done();
+      });
+    }),
   /** A voter loses power with the primary, just after it alone received some WAL. Its pg_control does not show that WAL. */
   voter: ({ cluster, leader, successor, other }, done) => {
     cutLinks({ cluster }, bothWays(leader.name, successor.name));

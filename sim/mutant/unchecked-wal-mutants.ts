@@ -25,4 +25,16 @@ const startedWithUpstream: Mutant = {
     decide(observation, { ...memory, stuckStartTerm: known(observation.cluster)?.leader?.term }),
 };
 
-export const UNCHECKED_WAL_MUTANTS: readonly Mutant[] = [followedWhileReplaying, startedWithUpstream];
+const unsentWalCounted: Mutant = {
+  name: 'unsent-wal-counted',
+  without: 'passing over a standby that reports more WAL than it was sent',
+  options: (options) => withDivergedMember(options, 'unattended'),
+  decide: (decide) => (observation, memory) => {
+    const { sql } = observation.postgres;
+    if (sql.kind !== 'seen') return decide(observation, memory);
+    const senders = sql.value.senders.map((sender) => ({ ...sender, sentLsn: undefined }));
+    return decide(withPostgres(observation, { sql: { ...sql, value: { ...sql.value, senders } } }), memory);
+  },
+};
+
+export const UNCHECKED_WAL_MUTANTS: readonly Mutant[] = [followedWhileReplaying, startedWithUpstream, unsentWalCounted];

@@ -27,7 +27,8 @@ const SETTLE_MS = 30_000;
 const PATIENCE_MS = 60_000;
 /** Longer than any sequence. A hold ends when this time is skipped. */
 const HOLD_MS = 1_000_000;
-const STEP_MS = 20;
+/** Shorter than the connection of a receiver that has diverged. */
+const STEP_MS = 0.2;
 const COMMIT_BYTES = 100;
 
 const ignore = (): void => undefined;
@@ -167,6 +168,10 @@ class VirtualServer implements ContractServer {
   async streamsFrom(): Promise<string | undefined> {
     const { receiver } = this.server;
     return receiver?.status === 'streaming' ? receiver.target.member : undefined;
+  }
+
+  async seesUnsentWal(): Promise<boolean> {
+    return this.server.senders.some((each) => each.state === 'streaming' && each.flushedLsn > each.sentLsn);
   }
 
   controlFileCovers(commit: Commit): boolean {

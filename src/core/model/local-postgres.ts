@@ -68,6 +68,7 @@ export interface Sender {
   readonly state: string;
   readonly syncState: string;
   readonly syncPriority: number;
+  readonly sentLsn?: Lsn | undefined;
   readonly writeLsn: Lsn | undefined;
   readonly flushLsn: Lsn | undefined;
   readonly replayLsn: Lsn | undefined;

@@ -55,6 +55,8 @@ function standbyOf(member: SyncMember, of: Acknowledging): Standby | undefined {
   const sender = connectionOf(member, of);
   const lsn = sender === undefined ? undefined : waitedLsn(sender, of.primary.sync.synchronousCommit);
   if (sender?.flushLsn === undefined || lsn === undefined || of.stalled.has(member.name)) return undefined;
+  // I6: a receiver that reports WAL which it was never sent has diverged, or is ahead. It shows as streaming all the same.
+  if (sender.flushLsn > (sender.sentLsn ?? sender.flushLsn)) return undefined;
   return { ...member, flushLsn: sender.flushLsn, lsn };
 }
 

@@ -43,6 +43,8 @@ export interface ContractServer {
 
   /** The upstream of the WAL receiver, if one is streaming. */
   streamsFrom(): Promise<string | undefined>;
+  /** Whether a standby shows as streaming from this server, and reports more WAL than it was sent. */
+  seesUnsentWal(): Promise<boolean>;
   /** Whether pg_control of the stopped standby shows that it has the commit. */
   controlFileCovers(commit: Commit): boolean;
   /** Replay stops before the next commit. WAL is still received. */

@@ -12,6 +12,7 @@ import { type PostgresHarness, SEGMENT_BYTES } from './harness.ts';
 import { type Place, RealServer } from './real-server.ts';
 
 const SETTLE_MS = 500;
+const BURST = 100;
 /** Background writes would move the positions that the sequences depend on. */
 const CONFIGURATION = `
 listen_addresses = ''
@@ -25,6 +26,14 @@ wal_receiver_status_interval = 1s
 include 'contract.conf'
 include 'mistake.conf'
 `;
+
+/** Asks in bursts, because some states last for less than a millisecond. */
+function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+  return eventually(what, async () => {
+    for (let tries = 0; tries < BURST; tries += 1) if (await condition()) return true;
+    return false;
+  });
+}
 
 /** Without a directory, it uses the programs that an agent would find. */
 export function realPostgresContract(part: 'short' | 'all', wantedBinDir?: string): void {
@@ -61,7 +70,7 @@ export function realPostgresContract(part: 'short' | 'all', wantedBinDir?: strin
         servers.push(server);
         return server;
       },
-      until: eventually,
+      until,
       settle: () => sleep(SETTLE_MS),
       async dispose() {
         await Promise.all(servers.map((server) => server.crash()));

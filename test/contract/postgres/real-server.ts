@@ -133,6 +133,11 @@ export class RealServer implements ContractServer {
     return typeof host === 'string' ? host.split('/').at(-1) : undefined;
   }
 
+  async seesUnsentWal(): Promise<boolean> {
+    const text = "SELECT true FROM pg_stat_replication WHERE state = 'streaming' AND flush_lsn > sent_lsn";
+    return (await this.#value(text)) === true;
+  }
+
   controlFileCovers({ id }: Commit): boolean {
     const { binDir, commits } = this.#place;
     const text = execFileSync(join(binDir, 'pg_controldata'), [this.#dir], { encoding: 'utf8', env: { LC_ALL: 'C' } });

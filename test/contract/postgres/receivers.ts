@@ -87,6 +87,15 @@ export const RECEIVERS: readonly Sequence[] = [
     },
   },
   {
+    title: 'a diverged standby shows as streaming for a moment, with more WAL than it was sent',
+    async run(db) {
+      const { ada, bob } = await diverge(db, WITHIN_SEGMENT, '');
+      await bob.write(2 * WITHIN_SEGMENT);
+      await ada.reload({ upstream: 'bob' });
+      await db.until('the primary sees it', () => bob.seesUnsentWal());
+    },
+  },
+  {
     title: 'a diverged standby confirms nothing while it is not listed',
     async run(db) {
       const { ada, bob } = await diverge(db, WITHIN_SEGMENT, 'cyd');
@@ -124,8 +133,10 @@ export const RECEIVERS: readonly Sequence[] = [
       await replays(db, bob, await ada.commit());
       await bob.reload({ upstream: 'cyd' });
       await streams(db, bob, 'cyd');
+      await db.until('it reports WAL that it was not sent', () => cyd.seesUnsentWal());
       await cyd.reload({ upstream: 'ada' });
       await replays(db, bob, await ada.commit());
+      expect(await cyd.seesUnsentWal()).toBe(false);
     },
   },
   {

@@ -41,6 +41,7 @@ const sender = z
       .number()
       .nullable()
       .transform((priority) => priority ?? 0),
+    sentLsn: optionalLsn,
     writeLsn: optionalLsn,
     flushLsn: optionalLsn,
     replayLsn: optionalLsn,

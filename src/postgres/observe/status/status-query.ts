@@ -13,7 +13,7 @@ const SLOTS = `(SELECT coalesce(json_agg(row_to_json(r) ORDER BY slot_name), '[]
 /** A connection's slot is matched by pid, because a name does not identify a standby. */
 const SENDERS = `(SELECT coalesce(json_agg(json_build_object(
     'pid', s.pid, 'name', a.application_name, 'user', pg_get_userbyid(a.usesysid), 'clientAddress', host(a.client_addr),
-    'state', s.state,
+    'state', s.state, 'sentLsn', s.sent_lsn::text,
     'clientPort', a.client_port, 'syncState', s.sync_state, 'syncPriority', s.sync_priority, 'writeLsn', s.write_lsn::text,
     'flushLsn', s.flush_lsn::text, 'replayLsn', s.replay_lsn::text, 'slot', p.slot_name) ORDER BY a.application_name, s.pid), '[]')
   FROM pg_stat_get_wal_senders() s JOIN pg_stat_get_activity(NULL) a ON a.pid = s.pid

@@ -20,6 +20,15 @@ function chosen(more: Partial<Input>): readonly string[] {
 }
 const senders = (...rows: readonly ReturnType<typeof sender>[]) => primaryStatus({ senders: rows });
 
+test('a standby that reports more WAL than it was sent is not chosen', () => {
+  const rows = [
+    sender('b', { sentLsn: at(999) }),
+    sender('c', { sentLsn: at(1000) }),
+    sender('d', { sentLsn: at(1001) }),
+  ];
+  expect(chosen({ primary: senders(...rows) })).toEqual(['c', 'd']);
+});
+
 describe('the order of standbys', () => {
   test('current voters come first, then the most advanced, then by name', () => {
     expect(chosen({ voters: ['D'] })).toEqual(['d', 'b', 'c']);
