@@ -1,4 +1,4 @@
-// KN0874 to KN0877: setup's checks of other firewalls, and of the distribution.
+// KN0874 to KN0878: setup's checks of other firewalls, of the distribution, and of a new node's tablespaces.
 import { defineError } from '../problem.ts';
 
 export const PREFLIGHT_ERRORS = {
@@ -21,5 +21,10 @@ export const PREFLIGHT_ERRORS = {
     code: 'KN0877',
     message: "the package {name} on {host} was built without lz4, so it cannot replay the cluster's compressed WAL",
     hint: 'use the package of the distribution or of apt.postgresql.org; for a running cluster, you can instead set wal_compression to off in postgresql.parameters, and apply that change by itself first',
+  }),
+  tablespaceMissing: defineError({
+    code: 'KN0878',
+    message: '{host} cannot be cloned, because postgres can neither use nor create the tablespace directory {path}',
+    hint: 'mount its disk there, run "install -d -o postgres -g postgres -m 700 {path}" on that host, and apply again',
   }),
 };

@@ -193,11 +193,6 @@ export const SETUP_ERRORS = {
     message: 'an extension in the cluster file is not installed on {host}, which lacks {files}',
     hint: 'correct its name, or name its Debian package in databases.DATABASE.extensions.NAME.packages',
   }),
-  tablespaceMissing: defineError({
-    code: 'KN0878',
-    message: '{host} cannot be cloned, because postgres can neither use nor create the tablespace directory {path}',
-    hint: 'mount its disk there, run "install -d -o postgres -g postgres -m 700 {path}" on that host, and apply again',
-  }),
   noPackageFile: defineError({
     code: 'KN0826',
     message: 'Kornak is not installed on {host}, and {name} was not found',

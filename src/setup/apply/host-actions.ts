@@ -1,6 +1,7 @@
 // Packages, files and services.
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { PREFLIGHT_ERRORS } from '../../errors/features/preflight.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
@@ -80,7 +81,7 @@ export async function checkExtensions(runner: StepRunner, files: readonly string
 export async function checkTablespace(runner: StepRunner, path: string): Promise<void> {
   const test = 'dir=$1; until [ -e "$dir" ]; do dir=$(dirname "$dir"); done; [ -w "$dir" ]';
   const { isOk } = await runner.try(shellCommand('runuser', '-u', 'postgres', '--', 'sh', '-c', test, 'sh', path));
-  if (!isOk) throw new Refusal(SETUP_ERRORS.tablespaceMissing({ host: hostLabel(runner.host), path }));
+  if (!isOk) throw new Refusal(PREFLIGHT_ERRORS.tablespaceMissing({ host: hostLabel(runner.host), path }));
 }
 
 /** Debian's package accepts an existing account, and creates its home directory. */

@@ -58,6 +58,10 @@ export function incomingCopy(host: Host, { label, request }: CopyState): Incomin
   const isSeparate = ({ extracted }: CopyState): boolean => extracted?.isSeparate ?? isOther;
   const changesFor = (state: CopyState): readonly string[] =>
     isSeparate(state) ? [DETACH_SUBSCRIPTIONS] : passwordStatements(state.passwords);
+  const changeNotes = async (server: CopyServer, state: CopyState): Promise<readonly string[] | undefined> =>
+    isSeparate(state)
+      ? separationNotes(replicationFrom(await server.sql(REPLICATION)), await schedulersOf(host, server.dir))
+      : state.passwords?.notes;
   return {
     async recover(preparation, onInvalid) {
       const { server, stopped } = await prepareCopy(host, preparation);
@@ -72,9 +76,7 @@ export function incomingCopy(host: Host, { label, request }: CopyState): Incomin
       }
       if (!isSeparate(preparation.state())) await recordPasswords(server, preparation);
       const state = preparation.state();
-      const changes = isSeparate(state)
-        ? separationNotes(replicationFrom(await server.sql(REPLICATION)), await schedulersOf(host, server.dir))
-        : state.passwords?.notes;
+      const changes = await changeNotes(server, state);
       const notes = invalid.length === 0 ? changes : [...invalid, ...(changes ?? [])];
       const { checkpointTimeline, minRecoveryEndTimeline } = (await server.control()).control;
       const archived = state.extracted?.highestTimeline ?? 0;
