@@ -190,7 +190,10 @@ export function restartStuckStandby(ctx: Context): Ruling | undefined {
   const leader = leaderToStartWith(ctx)?.member;
   if (leader === undefined || leader === ctx.mem.startedFollowing || isAdvancing(ctx)) return undefined;
   if (ctx.nowMs - (ctx.mem.startingSinceMs ?? ctx.nowMs) <= LIMITS.startAloneMs) return undefined;
-  const cause = `PostgreSQL cannot finish starting without WAL from the new leader ${leader}`;
+  return restartWithUpstream(ctx, `PostgreSQL cannot finish starting without WAL from the new leader ${leader}`);
+}
+
+function restartWithUpstream(ctx: Context, cause: string): Ruling {
   // I6: it may only be waiting for its restore_command, with diverged WAL still to come.
   if (isVoter(ctx) && upstreamForStart(ctx) === undefined) return leaveSyncForRepair(ctx, cause);
   const why = `${cause}; restarting it`;
