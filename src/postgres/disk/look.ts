@@ -24,6 +24,8 @@ export async function look(
   const entries = (await ifPresent(() => calls.readdir(dataDir)))?.filter((name) => !isForeignEntry(name)) ?? [];
   const unfinished = await ifPresent(() => calls.readFile(`${stateDir}/unfinished`, 'utf8'));
   const control = await ifPresent(() => calls.stat(`${dataDir}/global/pg_control`));
+  // Its absence proves nothing, so an error must not hide the other facts.
+  const base = await ifPresent(() => calls.stat(`${dataDir}/base`)).catch(() => undefined);
   const pidFile = await ifPresent(() => calls.readFile(`${dataDir}/postmaster.pid`, 'latin1'));
   // A link is not followed, because it may lead to another disk.
   const log = await ifPresent(() => calls.lstat(`${stateDir}/postgres.log`)).catch(() => undefined);
@@ -36,6 +38,7 @@ export async function look(
     hasLogList: names.includes('current_logfiles'),
     ...(unfinished === undefined ? {} : { unfinished }),
     essentials: ESSENTIAL_ENTRIES.filter((name) => names.includes(name)),
+    ...(base && { base: { inode: base.ino, bornMs: base.birthtimeMs, changedMs: base.ctimeMs } }),
     ...(control && {
       controlMs: control.mtimeMs,
       controlFile: { inode: control.ino, bornMs: control.birthtimeMs, changedMs: control.ctimeMs },

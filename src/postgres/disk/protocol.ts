@@ -30,6 +30,8 @@ export interface DirectoryFacts {
   readonly controlFile?: FileIdentity;
   /** The entries of `ESSENTIAL_ENTRIES` that exist. */
   readonly essentials?: readonly string[];
+  /** The directory `base`, if its status could be read. A link is followed. */
+  readonly base?: FileIdentity;
   readonly hasSignal: boolean;
   /** The directory is a backup that was never started. */
   readonly hasBackupLabel: boolean;

@@ -95,7 +95,12 @@ export const UNDONE_MISHAPS: readonly Mishap[] = [
   { ...renamed('xact', '$DATA/pg_xact'), mayCostClone: true },
   renamed('certificates', '$TLS'),
   renamed('postgres-programs', '$POSTGRES'),
-  { name: 'data-linked', script: 'mv "$DATA" "$DATA.old"; sleep 0.05; ln -s "$DATA.old" "$DATA"', undo: '' },
+  {
+    name: 'data-linked',
+    script: 'mv "$DATA" "$DATA.old"; sleep 0.05; ln -s "$DATA.old" "$DATA"',
+    undo: '',
+    mayCostClone: true,
+  },
   {
     ...renamed('base', '$DATA/base'),
     name: 'base-copied-back',

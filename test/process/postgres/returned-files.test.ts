@@ -92,6 +92,12 @@ describe('while the server still runs', () => {
     expect(await found()).toBeUndefined();
   });
 
+  test('a copy of base is a replacement', async () => {
+    const { found, shell } = await lost();
+    await shell('cp -a base.old base');
+    expect(await found()).toMatchObject({ isReplaced: true });
+  });
+
   test('the finding stays if another copy stood in their place', async () => {
     const { found, shell } = await lost('mv $DATA $DATA.old; mv ../backup $DATA');
     await shell('mv $DATA ../backup; mv $DATA.old $DATA');

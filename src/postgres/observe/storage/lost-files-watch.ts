@@ -18,7 +18,14 @@ import { pidFrom } from '../../access/processes/find-postmaster.ts';
 import { ESSENTIAL_ENTRIES } from '../../disk/look.ts';
 import type { DirectoryFacts } from '../../disk/protocol.ts';
 import { DatabaseFiles } from './database-files.ts';
-import { gravityOf, isSameFile, lacksEssentials, lostBetween, overwrittenBetween } from './lost-files.ts';
+import {
+  copiedBetween,
+  gravityOf,
+  isSameFile,
+  lacksEssentials,
+  lostBetween,
+  overwrittenBetween,
+} from './lost-files.ts';
 import { type LostFilesRecord, readLostFiles, saveLostFiles } from './lost-files-record.ts';
 
 const ACTIONS = {
@@ -131,7 +138,10 @@ export class LostFilesWatch {
     const lost = lostBetween(watched.facts, facts);
     if (lost !== undefined) return this.#report(watched.postmaster, lost);
     const isAboutEssentials = this.#record?.isReplaced === false && this.#record.isOneDatabase !== true;
-    if (isAboutEssentials && !lacksEssentials(facts)) this.#keep(undefined);
+    if (!isAboutEssentials || lacksEssentials(facts)) return;
+    const copied = copiedBetween(watched.facts, facts);
+    if (copied === undefined) this.#keep(undefined);
+    else this.#report(watched.postmaster, copied);
   }
 
   /** Takes a finding about a running server. The first one is kept, unless a later one is graver. */

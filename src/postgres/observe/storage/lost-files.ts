@@ -5,7 +5,7 @@ import { lsnToText } from '../../../core/model/lsn.ts';
 import { ESSENTIAL_ENTRIES } from '../../disk/look.ts';
 import type { DirectoryFacts, FileIdentity } from '../../disk/protocol.ts';
 
-type Look = Pick<DirectoryFacts, 'essentials' | 'controlFile' | 'hasBackupLabel' | 'pidFile'>;
+type Look = Pick<DirectoryFacts, 'essentials' | 'base' | 'controlFile' | 'hasBackupLabel' | 'pidFile'>;
 
 /** Without a birth time, the file system reports the time of the last change in its place. */
 export function isSameFile(before: FileIdentity | undefined, now: FileIdentity | undefined): boolean {
@@ -45,6 +45,12 @@ export function lostBetween(before: Look, now: Look): LostFiles | undefined {
   ];
   if (gone.length === 0) return undefined;
   return { detail: `${gone.join(', ')} ${gone.length === 1 ? 'is' : 'are'} gone`, isReplaced: false };
+}
+
+/** For files that were gone and are back. The server would write to the old files that it has open, and read the copy. */
+export function copiedBetween(before: Look, now: Look): LostFiles | undefined {
+  if (before.base === undefined || now.base === undefined || isSameFile(before.base, now.base)) return undefined;
+  return { detail: 'base was replaced by a copy', isReplaced: true };
 }
 
 /** Finds files that were overwritten in place: the checkpoint of a running primary only moves forward. */
