@@ -170,6 +170,7 @@ export class LoneServer {
         shared: {},
       }),
       publish: () => undefined,
+      keysOf: () => ({ get: () => undefined, list: () => [] }),
       cluster: () => cluster,
       dcs: { read: () => Promise.resolve(cluster) },
       member,

@@ -1,7 +1,7 @@
 // What `setup recover` reads from a node's data and how it moves that data, on servers without agents.
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { chooseLeader, provenLoss, type ReadableData } from '../../../src/core/explain/survivors.ts';
 import { type Lsn, lsnFromText, lsnToText } from '../../../src/core/model/lsn.ts';
 import { until } from '../../../src/local/wait.ts';
@@ -10,7 +10,7 @@ import { segmentName } from '../../../src/postgres/access/formats/wal-segments.t
 import { INSPECT_DATA, SET_DATA_ASIDE } from '../../../src/setup/recover/on-node.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 import { LoneServer, valueAt } from '../../support/lone-server.ts';
-import { binDirOf } from '../../support/postgres-versions.ts';
+import { binDirOf, describeVersions } from '../../support/postgres-versions.ts';
 import { realClock } from '../../support/real-clock.ts';
 import { survivingCopy } from '../../support/surviving-copy.ts';
 
@@ -40,7 +40,7 @@ async function standbyOf(primary: LoneServer) {
   return { dataDir, control, value, reaches };
 }
 
-describe.each([13, 19])('a survivor with PostgreSQL %i', { timeout: 60_000 }, (majorVersion) => {
+describeVersions([13, 19], 'a survivor with PostgreSQL %i', (majorVersion) => {
   const start = () => LoneServer.start(majorVersion, undefined, { autovacuum: 'off' });
   const inspect = async (dataDir: string, binDir = binDirOf(majorVersion) ?? '') => ({
     ...((await INSPECT_DATA.run({ dataDir, binDir, majorVersion }, context())) as ReadableData),
