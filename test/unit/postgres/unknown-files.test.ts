@@ -1,5 +1,14 @@
 // What counts as part of an interrupted copy, and what is kept.
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -88,6 +97,16 @@ test('a marker covers its directory under another name too', async () => {
   write(...HALF_COPY);
   symlinkSync(options.dataDir, join(home, 'link'));
   await markUnfinished({ ...options, dataDir: join(home, 'link') }, 'clone');
+  expect(await otherMarkedDirectory(options)).toBeUndefined();
+  expect(await kept()).toEqual([]);
+});
+
+test('a marker covers its directory after that has moved behind a link', async () => {
+  const { home, options, write, kept } = member();
+  await markUnfinished(options, 'clone');
+  write(...HALF_COPY);
+  renameSync(options.dataDir, join(home, 'larger-disk'));
+  symlinkSync(join(home, 'larger-disk'), options.dataDir);
   expect(await otherMarkedDirectory(options)).toBeUndefined();
   expect(await kept()).toEqual([]);
 });

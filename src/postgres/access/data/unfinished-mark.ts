@@ -99,8 +99,10 @@ function pathText({ dataDir }: Pick<Place, 'dataDir'>): string {
 /** The directory that the marker was written for, if that is not the configured one. A marker without a path covers that one. */
 export async function otherMarkedDirectory(options: Pick<Place, 'dataDir' | 'stateDir'>): Promise<string | undefined> {
   const text = await readIfPresent(markedPathOf(options));
-  if (text === undefined || text === pathText(options) || !(await exists(markOf(options)))) return undefined;
-  return text.replace(`${PATH_FORMAT} `, '').trimEnd();
+  if (text === undefined || !(await exists(markOf(options)))) return undefined;
+  const marked = text.replace(`${PATH_FORMAT} `, '').replace(/\n$/, '');
+  // The path is resolved again, because the directory may have moved to a larger disk behind a link.
+  return realPath(marked) === realPath(options.dataDir) ? undefined : marked;
 }
 
 export type CopyMark =
