@@ -240,7 +240,7 @@ export class Checker implements Witness {
       if (this.ledger().current?.name === host.name) this.promotions.unprotected = at;
     }
     if (later !== undefined) this.checkLate(host, { at, acceptedAtMs, isSynchronous }, later);
-    if (!isSynchronous) return;
+    if (!isSynchronous || this.damage.mayBeWronglyConfirmed(host, at)) return;
     this.protect(at);
     const broken = brokenVote(this.ledger(), this.hosts.values(), host, at);
     if (broken !== undefined) this.fail('I5', broken);

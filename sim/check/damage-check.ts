@@ -37,6 +37,14 @@ export class DamageCheck {
     return this.damage?.host === host && contains(this.damage.flushed, commit);
   }
 
+  /**
+   * Whether a member that still has the lost WAL may have confirmed this commit of the damaged winner.
+   * PostgreSQL keeps such a position, so what-can-be-lost.md lists these commits as unprotected.
+   */
+  mayBeWronglyConfirmed(host: PgHost, commit: WalEnd): boolean {
+    return this.atRisk !== undefined && this.damage?.host === host && commit.lsn <= this.damage.flushed.lsn;
+  }
+
   /** The invariant that a primary without this commit violates. */
   invariantFor(commit: WalEnd): string {
     return this.damage !== undefined && contains(this.damage.flushed, commit) ? 'I11' : 'I2';

@@ -21,6 +21,7 @@ test.each([
   { seed: 67, found: "a member that missed two restores from other clusters' backups refused to start" },
   { seed: 465, found: 'a fenced primary was restarted under its lease although another member held the lock' },
   { seed: 334, found: 'a former primary followed before its WAL was compared, and confirmed commits that it lacked' },
+  { seed: 867, found: 'an early follower confirmed WAL that the winner lost to damage, which is a listed exception' },
   { seed: 84, found: 'a diverged standby without an agent showed as streaming for a moment, and was added to /sync' },
   { seed: 140, found: 'WAL was discarded based on a divergence record that predated further streaming' },
 ])('seed $seed: $found', async ({ seed }) => {
