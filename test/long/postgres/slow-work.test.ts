@@ -85,7 +85,8 @@ test('a missing-WAL diagnosis is cleared when the WAL arrives or the member is c
     appendFileSync(join(b.options.stateDir, 'postgres.log'), `${line}\n`);
     return (await b.observe()).trouble?.kind;
   };
-  const removed = 'FATAL:  requested WAL segment 000000010000000000000003 has already been removed';
+  const removed =
+    'FATAL:  could not receive data from WAL stream: ERROR:  requested WAL segment 000000010000000000000003 has already been removed';
   await b.observe();
   expect(await troubleAfter(removed)).toBe('walRemoved');
   expect(await troubleAfter('LOG:  restored log file "000000010000000000000003" from archive')).toBeUndefined();
