@@ -2,7 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { readArchive } from '../../../src/features/import/load/archive.ts';
+import { readFixedPaths } from '../../../src/features/import/load/search-path.ts';
 import { targetOn } from '../../support/imports.ts';
+import { withQuery } from '../../support/lone-server.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
 import { startWithDatabase } from '../../support/round-trip.ts';
 
@@ -32,6 +34,25 @@ describeVersions([15, 18], 'on PostgreSQL %i', (version) => {
     expect(few).toBeGreaterThan(0);
     const comments = "select count(*) as value from pg_description where description = 'plain'";
     expect(await server.sql(comments, 'many')).toBe('36');
+  });
+
+  test('before a new database is analyzed, its functions do not each cause a scan of the catalog', async () => {
+    const { server, as } = await startWithDatabase(version, { parameters: { autovacuum: 'off' } });
+    for (let from = 0; from < 3_000; from += 500) {
+      const tenants = Array.from({ length: 500 }, (_, at) => `t${from + at}`).map(
+        (name) => `create schema ${name}; create table ${name}.items (id int);
+          create function ${name}.one() returns int immutable language sql as 'select 1';
+          create function ${name}.every() returns setof ${name}.items language sql as 'table ${name}.items';`,
+      );
+      await as('app', 'shop', tenants.join(''));
+    }
+    await as('app', 'shop', 'create index on t0.items ((id + t0.one()))');
+    const [scans] = await withQuery({ ...server.target, database: 'shop' }, async (query) => {
+      await query("begin; set local statement_timeout = '60s'");
+      await readFixedPaths(query, ['public'], {});
+      return query('select max(seq_scan)::int as most from pg_stat_xact_sys_tables');
+    });
+    expect(scans?.['most']).toBeLessThan(100);
   });
 
   test('large objects return with their rights and comments, and take one entry in memory', async () => {

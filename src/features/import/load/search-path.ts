@@ -119,17 +119,23 @@ const TYPE_LINKS = `select distinct source::text, target::text from (
     union all select 'int2[]'::regtype, ${INTEGER_ARRAY}::oid) links(source, target)
   where target >= 16384 or target in (${INTEGER_ARRAY}, 'int2[]'::regtype)`;
 
-/** The views, and the domains, operators, aggregates and casts that call a user's function. It runs with the path of whoever names them. */
+/**
+ * The views, and the domains, operators, aggregates and casts that call a user's function. It runs with the path of whoever names them.
+ * Callers look up their rows in subqueries. A new database's statistics show no user's objects, so a join would get nested scans of them.
+ */
 const DOUBTFUL = `select nspname as schema, typname as name from pg_type t join pg_namespace n on n.oid = typnamespace
   where t.oid >= 16384 and (exists (select from pg_class c where c.oid = typrelid and relkind = 'v')
     or typtype = 'd' and (exists (select from pg_type base where base.oid = t.typbasetype and base.typtype = 'd')
       or exists (select from pg_constraint c join pg_depend on (classid, objid) = (c.tableoid, c.oid)
         where contypid = t.oid and refclassid = 'pg_proc'::regclass)))
-  union all select nspname, name from (select oprnamespace, oprname::text, oprcode from pg_operator
+  union all select (select nspname from pg_namespace where oid = namespace), name from (
+      select oprnamespace, oprname::text, oprcode::oid from pg_operator
       union all select pronamespace, proname || '(', unnest(array[aggtransfn, aggfinalfn]) from pg_aggregate join pg_proc a on a.oid = aggfnoid
-      union all select typnamespace, typname, castfunc from pg_cast join pg_type t on t.oid in (castsource, casttarget) where t.oid >= 16384
-    ) callers(namespace, name, called) join pg_namespace n on n.oid = namespace join pg_proc p on p.oid = called
-    join pg_language l on l.oid = prolang where p.oid >= 16384 and lanpltrusted and ${extensionOf('p')} is null`;
+      union all select typnamespace, typname, castfunc from pg_cast, unnest(array[castsource, casttarget]) id, pg_type t
+        where t.oid = id and id >= 16384
+    ) callers(namespace, name, called)
+  where called >= 16384 and (select lanpltrusted and ${extensionOf('p')} is null
+    from pg_proc p join pg_language l on l.oid = prolang where p.oid = called)`;
 
 /** Returns the `candidates` among the `routines` that need a path. */
 async function needingPath(
