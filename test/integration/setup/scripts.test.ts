@@ -110,7 +110,9 @@ describe.skipIf(namespacesMissing())("a host's files", () => {
     expect(newerKornak(observation.hosts)).toEqual({ host: 'n1', version: '99.0.0' });
     expect(programVersions(observation.hosts[0], { candidates: [['kornak', '100.0.0']] }).get('kornak')).toBe('99.0.0');
     const [bare] = withFacts(bareHosts(SPEC), 'n1', { unconfigured }).hosts;
-    expect(installActions(bare, SPEC, 15, 'fixed.deb')[0]).toMatchObject({ packageFile: 'fixed.deb' });
+    expect(installActions(bare, { spec: SPEC, fixed: { 'postgresql.version': 15 } }, 'fixed.deb')[0]).toMatchObject({
+      packageFile: 'fixed.deb',
+    });
     const finish = script('apply/apt.sh', 'install', '-o', 'Dir::Cache=/run', ...install.packages);
     expect(await withoutTraces(finish)).toMatchObject({ code: 0 });
     expect(parseFacts((await onHost(factsScript(SPEC))).stdout).packages.get('kornak')).toBe('99.0.0');
