@@ -55,7 +55,7 @@ async function checkDataDirectory({ postgresql }: LocalConfig, { mark }: CheckOp
     const names = (await readdir(dataDir)).filter(isContent);
     if (names.length === 0) return [];
     if (mark?.otherDirectory !== undefined) {
-      const reason = `is not empty, and the agent has unfinished work in another directory, ${mark.otherDirectory}`;
+      const reason = `is not empty, and is not the directory that the agent left unfinished at ${mark.otherDirectory}`;
       const remedy = `choose that directory or an empty one; if these files are a complete copy that did not come from there, remove ${mark.stateDir}/unfinished`;
       return [{ ...at, reason, remedy, severity: 'error' }];
     }

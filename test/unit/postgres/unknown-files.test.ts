@@ -111,6 +111,16 @@ test('a marker covers its directory after that has moved behind a link', async (
   expect(await kept()).toEqual([]);
 });
 
+test('a marker does not cover an unrelated directory that is linked in place of its own', async () => {
+  const { home, options, write, kept } = member();
+  await markUnfinished(options, 'clone');
+  write(...HALF_COPY, 'disk/logs/application.log');
+  rmSync(options.dataDir, { recursive: true });
+  symlinkSync(join(home, 'disk'), options.dataDir);
+  expect(await kept()).toEqual(['disk/logs']);
+  expect(await otherMarkedDirectory(options)).toBe(options.dataDir);
+});
+
 test('a marker for another data directory covers only the recorded tablespaces', async () => {
   const { home, options, write, kept } = member();
   await markUnfinished({ ...options, dataDir: join(home, 'former') }, 'clone');

@@ -99,10 +99,11 @@ function pathText({ dataDir }: Pick<Place, 'dataDir'>): string {
 /** The directory that the marker was written for, if that is not the configured one. A marker without a path covers that one. */
 export async function otherMarkedDirectory(options: Pick<Place, 'dataDir' | 'stateDir'>): Promise<string | undefined> {
   const text = await readIfPresent(markedPathOf(options));
-  if (text === undefined || !(await exists(markOf(options)))) return undefined;
+  if (text === undefined || text === pathText(options) || !(await exists(markOf(options)))) return undefined;
   const marked = text.replace(`${PATH_FORMAT} `, '').replace(/\n$/, '');
-  // The path is resolved again, because the directory may have moved to a larger disk behind a link.
-  return realPath(marked) === realPath(options.dataDir) ? undefined : marked;
+  // The copy may have moved to a larger disk behind a link. Without pg_wal, the link may lead to unrelated files.
+  const hasMoved = realPath(marked) === realPath(options.dataDir) && (await exists(join(marked, 'pg_wal')));
+  return hasMoved ? undefined : marked;
 }
 
 export type CopyMark =
