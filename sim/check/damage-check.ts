@@ -38,11 +38,12 @@ export class DamageCheck {
   }
 
   /**
-   * Whether a member that still has the lost WAL may have confirmed this commit of the damaged winner.
+   * Whether a member confirmed WAL that the damaged winner has lost, up to this commit or beyond.
    * PostgreSQL keeps such a position, so what-can-be-lost.md lists these commits as unprotected.
    */
   mayBeWronglyConfirmed(host: PgHost, commit: WalEnd): boolean {
-    return this.atRisk !== undefined && this.damage?.host === host && commit.lsn <= this.damage.flushed.lsn;
+    if (this.atRisk === undefined || this.damage?.host !== host) return false;
+    return commit.lsn <= Math.min(this.damage.flushed.lsn, host.server?.sync.confirmedAheadLsn ?? 0);
   }
 
   /** The invariant that a primary without this commit violates. */

@@ -31,10 +31,13 @@ export class SyncWait {
   checkpointer: Checkpointer;
   /** The highest position that standbys have confirmed since the start. No commit below it waits, whoever is listed now. */
   confirmedLsn = 0;
+  /** The highest position that was confirmed before this server had written it. */
+  confirmedAheadLsn = 0;
   private isWaiting: boolean;
   private readonly process: Process;
   private readonly senders: () => readonly Walsender[];
   private readonly readingMs: ReadingTime;
+  private readonly writtenLsn: () => number;
   private waiters: Waiter[] = [];
   private isRead = true;
   /** A non-empty value was proven, and no empty one has been set since. */
@@ -45,8 +48,10 @@ export class SyncWait {
     text: string | undefined,
     senders: () => readonly Walsender[],
     readingMs: ReadingTime = () => 1,
+    writtenLsn: () => number = () => Infinity,
   ) {
     this.readingMs = readingMs;
+    this.writtenLsn = writtenLsn;
     this.process = process;
     this.checkpointer = new Checkpointer(process.machine.agenda);
     this.senders = senders;
@@ -92,6 +97,7 @@ export class SyncWait {
     if (names === undefined || by.state !== 'streaming' || priorityOf(names, by.name) === 0) return;
     const streaming = this.senders().filter((each) => each.state === 'streaming');
     this.confirmedLsn = Math.max(this.confirmedLsn, confirmedBy(names, streaming));
+    if (this.confirmedLsn > this.writtenLsn()) this.confirmedAheadLsn = this.confirmedLsn;
     const done = this.waiters.filter(({ lsn }) => lsn <= this.confirmedLsn);
     if (done.length === 0) return;
     this.waiters = this.waiters.filter((waiter) => !done.includes(waiter));

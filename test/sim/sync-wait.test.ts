@@ -102,6 +102,24 @@ describe('a commit', () => {
     expect(done).toBe(2);
   });
 
+  test('counts as wrongly confirmed only below a position that the primary had not written', () => {
+    const names = syncNamesFromText('bob');
+    const bob = { name: 'bob', state: 'streaming' as const, flushedLsn: 10, names, hasRead: true };
+    const process = new Process(new Machine('ada', agenda, new Chance(1), 1));
+    sync = new SyncWait(
+      process,
+      'bob',
+      () => [bob],
+      undefined,
+      () => 10,
+    );
+    sync.release(bob);
+    expect(sync.confirmedAheadLsn).toBe(0);
+    bob.flushedLsn = 30;
+    sync.release(bob);
+    expect(sync.confirmedAheadLsn).toBe(30);
+  });
+
   test('is released when the checkpointer reads an empty synchronous_standby_names', () => {
     sync.reload('bob');
     pass(50);
