@@ -78,8 +78,8 @@ export class Server implements PgServer {
       files.settings.syncNames,
       () => this.senders,
       () => reading.between(1, world.behavior.walsenderReadMsMax),
-      () => this.log().lsn,
     );
+    this.sync.writtenLsn = () => this.log().lsn;
     this.sync.checkpointer = new Checkpointer(world.agenda, world.behavior.spreadCheckpoints);
     this.reloads = new VoidReloads(host.disk);
     this.follow = files.standbySignal ? files.follow : undefined;

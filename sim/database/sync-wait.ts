@@ -33,11 +33,12 @@ export class SyncWait {
   confirmedLsn = 0;
   /** The highest position that was confirmed before this server had written it. */
   confirmedAheadLsn = 0;
+  /** The end of this server's WAL. */
+  writtenLsn: () => number = () => Infinity;
   private isWaiting: boolean;
   private readonly process: Process;
   private readonly senders: () => readonly Walsender[];
   private readonly readingMs: ReadingTime;
-  private readonly writtenLsn: () => number;
   private waiters: Waiter[] = [];
   private isRead = true;
   /** A non-empty value was proven, and no empty one has been set since. */
@@ -48,10 +49,8 @@ export class SyncWait {
     text: string | undefined,
     senders: () => readonly Walsender[],
     readingMs: ReadingTime = () => 1,
-    writtenLsn: () => number = () => Infinity,
   ) {
     this.readingMs = readingMs;
-    this.writtenLsn = writtenLsn;
     this.process = process;
     this.checkpointer = new Checkpointer(process.machine.agenda);
     this.senders = senders;

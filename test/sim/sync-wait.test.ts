@@ -106,13 +106,8 @@ describe('a commit', () => {
     const names = syncNamesFromText('bob');
     const bob = { name: 'bob', state: 'streaming' as const, flushedLsn: 10, names, hasRead: true };
     const process = new Process(new Machine('ada', agenda, new Chance(1), 1));
-    sync = new SyncWait(
-      process,
-      'bob',
-      () => [bob],
-      undefined,
-      () => 10,
-    );
+    sync = new SyncWait(process, 'bob', () => [bob]);
+    sync.writtenLsn = () => 10;
     sync.release(bob);
     expect(sync.confirmedAheadLsn).toBe(0);
     bob.flushedLsn = 30;
