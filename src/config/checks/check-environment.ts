@@ -55,8 +55,8 @@ async function checkDataDirectory({ postgresql }: LocalConfig, { mark }: CheckOp
     const names = (await readdir(dataDir)).filter(isContent);
     if (names.length === 0) return [];
     if (mark?.otherDirectory !== undefined) {
-      const reason = `is not empty, and is not the directory that the agent left unfinished at ${mark.otherDirectory}`;
-      const remedy = `choose that directory or an empty one; if these files are a complete copy that did not come from there, remove ${mark.stateDir}/unfinished`;
+      const reason = `holds files that may not come from the agent's unfinished work in ${mark.otherDirectory}`;
+      const remedy = `if this directory or a link to it is a mistake, correct that; otherwise move its files elsewhere; if they are a complete copy that did not come from that work, keep them and remove ${mark.stateDir}/unfinished`;
       return [{ ...at, reason, remedy, severity: 'error' }];
     }
     if (mark?.mayLackFiles === true || (await dataDirectoryMajor(dataDir)) !== undefined) return [];
