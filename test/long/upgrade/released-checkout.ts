@@ -16,6 +16,7 @@ const COMMITS = {
   '0.9.0': '2a8ac976d10b0fca0dd4f5c99f15437b85856f46',
   '0.10.0': '25d7ffaaa547fa0607554b351fe0444d0f57ad59',
   '0.11.0': 'f3e4619144d71db0cda358cfc699c5a7a4849a86',
+  '0.12.0': '379a6155fca64eb6c7b5b10d77a81f9966fa40d6',
 };
 
 type Release = keyof typeof COMMITS;
