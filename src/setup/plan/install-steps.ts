@@ -2,7 +2,14 @@
 import { settingLines } from '../../features/routing/pgbouncer/config.ts';
 import { type ClusterSpec, repositoryPaths } from '../cluster-file/cluster-spec.ts';
 import { extensionFiles } from '../cluster-file/extensions.ts';
-import { isRunning, type Observation, type ObservedHost, ownSystemId, type StockService } from '../observe/facts.ts';
+import {
+  type HostProbe,
+  isRunning,
+  type Observation,
+  type ObservedHost,
+  ownSystemId,
+  type StockService,
+} from '../observe/facts.ts';
 import { REPLACEMENTS, STOCK_UNITS, stockClusterUnit } from '../observe/stock-services.ts';
 import type { BlueprintBase } from '../render/blueprint.ts';
 import { portsOf } from '../render/firewall-files.ts';
@@ -12,6 +19,8 @@ import { sourceActions } from './source-steps.ts';
 import type { Action } from './step.ts';
 
 const LEGACY_TIME_ZONES = 'tzdata-legacy';
+/** Their tzdata has all time zones. */
+const WITHOUT_LEGACY_TIME_ZONES = new Set(['debian 11', 'debian 12', 'ubuntu 20.04', 'ubuntu 22.04']);
 
 export function missingPackages(host: ObservedHost, spec: ClusterSpec, version: number): readonly string[] {
   return packagesOf(host, spec, version).filter((name) => !host.facts.packages.has(name));
@@ -19,11 +28,16 @@ export function missingPackages(host: ObservedHost, spec: ClusterSpec, version: 
 
 /**
  * The packages that a node gets where apt offers them. Debian 13 and Ubuntu 24.04 keep time zones such as US/Eastern in tzdata-legacy,
- * and without it, a database's sessions silently get UTC. It only joins other packages, so that it never makes a plan need apt.
+ * and without it, a database's sessions silently get UTC.
  */
-export function optionalPackages(host: ObservedHost, spec: ClusterSpec, version: number): readonly string[] {
-  const isInstalling = host.roles.includes('database') && missingPackages(host, spec, version).length > 0;
-  return isInstalling && !host.facts.packages.has(LEGACY_TIME_ZONES) ? [LEGACY_TIME_ZONES] : [];
+export function optionalPackages({ roles, facts }: ObservedHost): readonly string[] {
+  const isSplit = !WITHOUT_LEGACY_TIME_ZONES.has(`${facts.os.id} ${facts.os.version}`);
+  return roles.includes('database') && isSplit && !facts.packages.has(LEGACY_TIME_ZONES) ? [LEGACY_TIME_ZONES] : [];
+}
+
+/** Old package lists still offer an optional package while its repository is unreachable. It must not make a repair fail. */
+export function withoutStaleOffers(probe: HostProbe, needsOtherPackages: boolean): HostProbe {
+  return probe.listsError === undefined || needsOtherPackages ? probe : { ...probe, candidates: undefined };
 }
 
 /** A node that is still to be cloned needs the directory of each tablespace. Setup cannot know which disk it belongs on. */
@@ -61,7 +75,7 @@ export function installActions(
   packageFile: string | undefined,
 ): readonly Action[] {
   const version = fixed['postgresql.version'];
-  const offered = optionalPackages(host, spec, version).filter((name) => versions?.get(host.name)?.has(name) === true);
+  const offered = optionalPackages(host).filter((name) => versions?.get(host.name)?.has(name) === true);
   const missing = [...missingPackages(host, spec, version), ...offered];
   const startedBy: Readonly<Record<string, string>> = {
     [`postgresql-${version}`]: stockClusterUnit(version),

@@ -29,7 +29,7 @@ import { planWithHealth } from './plan-with-health.ts';
 import { buildIfMissing, findPackageFile, packageName, type PackageOptions } from './package-file.ts';
 import { planAfterExpiry } from '../plan/expired-certificates.ts';
 import { firewallWarnings } from '../plan/firewall-checks.ts';
-import { keptVersion, missingPackages, optionalPackages } from '../plan/install-steps.ts';
+import { keptVersion, missingPackages, optionalPackages, withoutStaleOffers } from '../plan/install-steps.ts';
 import { extensionPackages } from '../plan/major-upgrade.ts';
 import { makePlan, type PlanInput } from '../plan/make-plan.ts';
 import { identityProblems, postgresVersion, type Preflight, preflightProblems } from '../plan/preflight.ts';
@@ -294,13 +294,10 @@ async function probeOf(
   version: number,
   { spec, shellFor }: Observer,
 ): Promise<readonly [string, HostProbe] | Problem> {
-  const packages = [
-    ...missingPackages(host, spec, version),
-    ...optionalPackages(host, spec, version),
-    ...extensionPackages(host, version),
-  ];
+  const needed = [...missingPackages(host, spec, version), ...extensionPackages(host, version)];
+  const packages = [...needed, ...optionalPackages(host)];
   const result = await probeHost(shellFor(host), neededPorts(host, hosts, spec), aptQuery(host, spec, packages));
-  return 'kind' in result ? accessProblem(host, result) : [host.address, result];
+  return 'kind' in result ? accessProblem(host, result) : [host.address, withoutStaleOffers(result, needed.length > 0)];
 }
 
 function targetsOf({ local }: PlanOptions, { hosts }: ClusterSpec, stored: Secrets, dir: string): readonly Host[] {

@@ -1,5 +1,6 @@
 // The dynamic configuration. Setup keeps the values that the cluster file states, and writes its defaults only into a new cluster,
-// so that later changes with edit-config or tune stay. The exception is `essentialParameters`, which it adds wherever they are unset.
+// so that later changes with edit-config or tune stay. It also adds `essentialParameters` wherever they are unset, and replaces its own
+// earlier log prefixes.
 import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { siteNames } from '../../core/model/sites.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
@@ -17,6 +18,10 @@ const MAX_CONNECTIONS = 200;
 const MAX_READ_LAG_S = 10;
 const SLOT_SYNC_SINCE = 17;
 const CONNECTION_CHECK_SINCE = 14;
+
+/** It has no user or database name, because a client chooses those before it logs in, and could forge lines of the log with them. */
+const LOG_PREFIX = '%m [%p] %q%h ';
+const EARLIER_LOG_PREFIXES: readonly unknown[] = ['%m [%p] %q%u@%d ', '%m [%p] %q%u@%d %h '];
 
 /** For every cluster. Without them, a transaction that came through a dead proxy keeps its locks for two hours. */
 function essentialParameters(source: ConfigSource): JsonRecord {
@@ -38,7 +43,7 @@ const NEW_CLUSTER_PARAMETERS = {
   // It would keep the text of statements such as ALTER ROLE ... PASSWORD.
   'pg_stat_statements.track_utility': 'off',
   track_io_timing: 'on',
-  log_line_prefix: '%m [%p] %q%u@%d %h ',
+  log_line_prefix: LOG_PREFIX,
   log_lock_waits: 'on',
   log_min_duration_statement: '1s',
   log_parameter_max_length: 0,
@@ -161,7 +166,15 @@ export function statedKeys(spec: ClusterSpec): readonly Path[] {
 
 /** The merge patch for /config, empty if nothing changes. */
 export function configPatch(current: JsonRecord, blueprint: ConfigSource & Pick<Blueprint, 'dynamicKeys'>): JsonRecord {
-  return withExtensions(withEssentials(statedPatch(current, blueprint), current, blueprint), current, blueprint.spec);
+  const stated = withLogPrefix(statedPatch(current, blueprint), current, blueprint.spec);
+  return withExtensions(withEssentials(stated, current, blueprint), current, blueprint.spec);
+}
+
+/** A prefix that the file states is the user's, and so is that of an adopted server. */
+function withLogPrefix(patch: JsonRecord, current: JsonRecord, { adopt, postgres }: ClusterSpec): JsonRecord {
+  if (adopt !== undefined || !EARLIER_LOG_PREFIXES.includes(parametersIn(current)['log_line_prefix'])) return patch;
+  const parameters = unsetIn(postgres.parameters, { log_line_prefix: LOG_PREFIX });
+  return Object.keys(parameters).length === 0 ? patch : mergePatch(patch, { postgresql: { parameters } }).value;
 }
 
 /** Adds the essential parameters that `current` would still lack after `patch`. */

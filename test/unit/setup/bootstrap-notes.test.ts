@@ -6,14 +6,13 @@ import { PATHS } from '../../../src/setup/render/layout.ts';
 import { bareHosts, planFor, running, specOf, withFacts } from './fixtures.ts';
 
 const SPEC = specOf([1, 2, 3]);
-const OLD_PREFIX = '%m [%p] %q%u@%d ';
 const notesOf = (plan) => plan.notes.filter((note) => note.includes('no effect'));
 
 /** An earlier release wrote the members' files, with another default. */
 function installedEarlier(parameters) {
   const seen = running(SPEC).hosts.reduce((all, { name, facts }) => {
     const file = facts.files.get(PATHS.member);
-    const content = file.content.replace('%d %h ', '%d ');
+    const content = file.content.replace('log_temp_files: 10MB', 'log_temp_files: 1MB');
     const files = new Map(facts.files).set(PATHS.member, { ...file, content, sha256: sha256(content) });
     return withFacts(all, name, { files });
   }, running(SPEC));
@@ -22,9 +21,9 @@ function installedEarlier(parameters) {
 }
 
 test('a plan that shows a new default says once that the running cluster does not get it', () => {
-  const plan = planFor(SPEC, installedEarlier({ log_line_prefix: OLD_PREFIX }));
-  expect(planLines(plan, false).join('\n')).toMatch(/\+ +log_line_prefix: .*%h/);
-  expect(notesOf(plan)).toEqual([expect.stringMatching(/: log_line_prefix\. /)]);
+  const plan = planFor(SPEC, installedEarlier({ log_temp_files: '1MB' }));
+  expect(planLines(plan, false).join('\n')).toMatch(/\+ +log_temp_files: 10MB/);
+  expect(notesOf(plan)).toEqual([expect.stringMatching(/: log_temp_files\. /)]);
 });
 
 test('there is no note if the cluster has the value already, gets it from the plan, or is new', () => {

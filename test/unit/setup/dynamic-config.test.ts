@@ -48,3 +48,14 @@ test.each([
 test.each(['-1', '16MB', 'soon'])('max_read_lag cannot be %s', (text) => {
   expect(refusalOf(() => fileWith(`proxy: {max_read_lag: ${text}}`))?.code).toBe('KN0801');
 });
+
+test.each([
+  ['%m [%p] %q%u@%d %h ', '', '%m [%p] %q%h '],
+  ['%m [%p] %q%u@%d ', '', '%m [%p] %q%h '],
+  ['%t %u ', '', undefined],
+  ['%m [%p] %q%u@%d %h ', "postgresql: {parameters: {log_line_prefix: '%m [%p] %q%u@%d %h '}}", undefined],
+  ['%m [%p] %q%u@%d ', "adopt: {system_identifier: '7431234567890123456'}", undefined],
+])("the log prefix '%s' is replaced only if setup chose it", (prefix, text, replacement) => {
+  const patch = configPatch(configWith({ log_line_prefix: prefix }), fileWith(text));
+  expect(parametersIn(patch)['log_line_prefix']).toBe(replacement);
+});

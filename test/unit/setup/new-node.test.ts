@@ -1,8 +1,9 @@
 // What a new node needs besides its packages and files.
 import { expect, test } from 'vitest';
-import type { Observation } from '../../../src/setup/observe/facts.ts';
+import type { HostProbe, Observation } from '../../../src/setup/observe/facts.ts';
+import { withoutStaleOffers } from '../../../src/setup/plan/install-steps.ts';
 import { makePlan } from '../../../src/setup/plan/make-plan.ts';
-import { blueprintOf, planFor, running, specOf, titlesOf } from './fixtures.ts';
+import { blueprintOf, planFor, running, specOf, titlesOf, withFacts } from './fixtures.ts';
 
 const [THREE, FOUR] = [specOf([1, 2, 3]), specOf([1, 2, 3, 4])];
 
@@ -17,12 +18,21 @@ test("only a node without data has its tablespace's directory checked, before it
   expect(titlesOf(planFor(THREE, withTablespace(running(THREE))), /mnt\/big/)).toEqual([]);
 });
 
-test('a new node gets tzdata-legacy only where apt offers it', () => {
-  const installs = (offered: Record<string, string>) => {
-    const versions = new Map(FOUR.hosts.map(({ name }) => [name, new Map(Object.entries(offered))]));
-    const base = { ...blueprintOf(FOUR), versions };
-    return titlesOf(makePlan({ observation: running(THREE, FOUR), base, packageFile: '/ops/kornak.deb' }), /tzdata/);
-  };
-  expect(installs({ 'tzdata-legacy': '2025b' })).toEqual([expect.stringMatching(/^n4: install .*tzdata-legacy/)]);
-  expect(installs({})).toEqual([]);
+test.each([
+  ['13', { 'tzdata-legacy': '2025b' }, ['n1', 'n2', 'n3', 'n4']],
+  ['13', {}, []],
+  ['12', { 'tzdata-legacy': '2025b' }, []],
+])('on Debian %s with the offer %o, these nodes get tzdata-legacy: %o', (version, offered, names) => {
+  const versions = new Map(FOUR.hosts.map(({ name }) => [name, new Map(Object.entries(offered))]));
+  const os = { id: 'debian', version, name: 'Debian' };
+  const observation = FOUR.hosts.reduce((seen, { name }) => withFacts(seen, name, { os }), running(THREE, FOUR));
+  const plan = makePlan({ observation, base: { ...blueprintOf(FOUR), versions }, packageFile: '/ops/kornak.deb' });
+  expect(titlesOf(plan, /install .*tzdata-legacy/).map((title) => title.slice(0, 2))).toEqual(names);
+});
+
+test('tzdata-legacy alone is not installed from a repository that does not answer', () => {
+  const candidates = new Map([['tzdata-legacy', '2025b']]);
+  const probe: HostProbe = { clockOffsetMs: [0, 0], blocked: [], candidates };
+  expect(withoutStaleOffers(probe, false).candidates).toBe(candidates);
+  expect(withoutStaleOffers({ ...probe, listsError: 'Failed to fetch' }, false).candidates).toBeUndefined();
 });
