@@ -13,6 +13,7 @@ import type {
 } from '../model/cluster.ts';
 import { decodeDynamicConfig } from '../settings/dynamic-config.ts';
 import { settingProblemToText } from '../settings/setting-problem.ts';
+import { decodeAlone } from './alone-key.ts';
 import type { Decoded } from './decoded.ts';
 import { decodeFailover } from './failover-key.ts';
 import { decodeFailsafe } from './failsafe-key.ts';
@@ -70,6 +71,9 @@ export function decodeCluster(keyValues: readonly StoredKey[], revision: number,
     }),
     ...(reading.stored.has(keys.slots) && {
       slots: valueAt(reading, keys.slots, { absent: undefined, decode: decodeSlotRecord }),
+    }),
+    ...(reading.stored.has(keys.alone) && {
+      alone: valueAt(reading, keys.alone, { absent: undefined, decode: decodeAlone }),
     }),
     nonsense: reading.nonsense,
   };

@@ -24,6 +24,7 @@ export interface Keys {
   readonly migration: string;
   readonly clusterSwitch: string;
   readonly slots: string;
+  readonly alone: string;
   /** The roots of two journals, see `journal.ts`. */
   readonly events: string;
   readonly audit: string;
@@ -69,6 +70,7 @@ export function keysBelow(prefix: string): Keys {
     migration: `${prefix}kornak/migration`,
     clusterSwitch: `${prefix}kornak/cluster-switch`,
     slots: `${prefix}kornak/slots`,
+    alone: `${prefix}kornak/alone`,
     events: `${prefix}kornak/events`,
     audit: `${prefix}kornak/audit`,
     rolling: `${prefix}kornak/rolling`,

@@ -243,6 +243,12 @@ export interface ClusterStatus {
   readonly currentSite?: string | undefined;
 }
 
+/** The key `kornak/alone`: this member may acknowledge commits alone, until it has a synchronous standby. */
+export interface AlonePermission {
+  readonly member: string;
+  readonly reason: string;
+}
+
 /** The maintenance marker, `kornak/unguarded/NAME`: that member's PostgreSQL may accept writes and is not fenced. It has no lease. */
 export interface UnguardedMark {
   readonly name: string;
@@ -281,6 +287,8 @@ export interface ClusterView {
   readonly clusterSwitch?: Keyed<ClusterSwitch | undefined>;
   /** Absent unless a logical slot has been carried or lost. */
   readonly slots?: Keyed<SlotRecord | undefined>;
+  /** Absent unless a primary has been permitted to go on alone. Read it through `alonePermission`. */
+  readonly alone?: Keyed<AlonePermission | undefined>;
   /** Keys with an invalid value, and the reason. They are treated as absent. */
   readonly nonsense: readonly { readonly key: string; readonly why: string }[];
 }

@@ -156,6 +156,12 @@ export const DYNAMIC_SETTINGS = {
     description:
       'Fail over to a synchronous standby when the primary crashes, if that is faster than a restart and pg_rewind can be used, and when its network link stops carrying WAL.',
   }),
+  requireStandby: flag({
+    key: 'kornak.require_standby',
+    default: false,
+    description:
+      'In synchronous mode, commits wait while there is no synchronous standby. Unlike with synchronous_mode_strict, the primary goes on alone after the first start, a restore, a forced failover or "kornakctl continue-alone", until a standby is back.',
+  }),
   replaceSlowStandby: flag({
     key: 'kornak.replace_slow_standby',
     default: false,

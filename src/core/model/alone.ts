@@ -1,0 +1,31 @@
+// Whether commits wait when the primary has no synchronous standby, and the stored permission to go on without one.
+import type { DynamicConfig } from '../settings/dynamic-config.ts';
+import type { AlonePermission, ClusterView } from './cluster.ts';
+
+/** Why a permission was written. A later release may store other reasons. */
+export type AloneReason = 'first start' | 'restore' | 'recovery' | 'upgrade' | 'failover' | 'operator';
+
+type StandbySettings = Pick<DynamicConfig, 'synchronousMode' | 'synchronousModeStrict' | 'requireStandby'>;
+type AloneView = Pick<ClusterView, 'alone' | 'term' | 'leader' | 'sync'>;
+
+/**
+ * The stored permission, if no other member has led since it was written. Patroni and older releases do not delete it when they
+ * take over, but they write the leader key, the term record or /sync.
+ */
+export function alonePermission(view: AloneView | undefined): AlonePermission | undefined {
+  const permission = view?.alone?.value;
+  if (view === undefined || permission === undefined) return undefined;
+  const leaders = [view.term.value?.name, view.leader?.name, view.sync.value.leader];
+  return leaders.every((name) => name === undefined || name === permission.member) ? permission : undefined;
+}
+
+/** Whether commits would wait on a primary that has neither a standby nor a permission, such as the next one. */
+export function needsStandby(config: StandbySettings | undefined): boolean {
+  if (config === undefined || config.synchronousMode === 'off') return false;
+  return config.synchronousModeStrict || config.requireStandby;
+}
+
+/** Whether commits wait on the current primary while it has no synchronous standby. Strict mode ignores the permission. */
+export function holdsCommits(config: StandbySettings | undefined, view: AloneView | undefined): boolean {
+  return needsStandby(config) && (config?.synchronousModeStrict === true || alonePermission(view) === undefined);
+}
