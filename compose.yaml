@@ -10,6 +10,8 @@ x-service: &service
 x-cluster: &cluster
   KORNAK_SCOPE: ${KORNAK_SCOPE:-shop}
   KORNAK_ETCD3_HOSTS: etcd:2379
+  KORNAK_ETCD3_USERNAME: root
+  KORNAK_ETCD3_PASSWORD_FILE: /etc/kornak/secrets/etcd.password
 
 x-login: &login
   KORNAK_RESTAPI_USERNAME: kornak
@@ -54,13 +56,15 @@ services:
   etcd:
     <<: *service
     hostname: etcd
-    command: [etcd]
+    command: [etcd-with-login]
     environment:
       ETCD_DATA_DIR: /var/lib/postgresql/etcd
       ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
       ETCD_ADVERTISE_CLIENT_URLS: http://etcd:2379
       ETCD_AUTO_COMPACTION_RETENTION: 1h
-    volumes: ['etcd:/var/lib/postgresql']
+    depends_on:
+      passwords: { condition: service_completed_successfully }
+    volumes: ['etcd:/var/lib/postgresql', 'secrets:/etc/kornak/secrets:ro']
   pg1:
     <<: *member
     hostname: pg1
@@ -79,6 +83,7 @@ services:
     command: [router]
     environment: *cluster
     depends_on: [pg1, pg2, pg3]
+    volumes: ['secrets:/etc/kornak/secrets:ro']
     ports: ['127.0.0.1:${WRITE_PORT:-5000}:5000', '127.0.0.1:${READ_PORT:-5001}:5001']
   dashboard:
     <<: *service

@@ -8,6 +8,7 @@ import { ClusterWatch } from './cluster-watch.ts';
 import { DemoDashboard } from './demo-dashboard.ts';
 import { configFileOf, type DemoHome, logFileOf } from './demo-home.ts';
 import { DemoProxies } from './demo-proxies.ts';
+import { etcdPasswordOf } from './demo-record.ts';
 import { lastLinesOf } from './file-tail.ts';
 import { DemoMember } from './member.ts';
 import type { ProcessId } from '../local/process/processes.ts';
@@ -52,7 +53,11 @@ export class DemoCluster {
     const { path, record, members } = options.home;
     const onStart = (program: Program): void => this.#record(program);
     const flags = { 'initial-cluster-token': 'kornak-demo' };
-    this.#etcd = new EtcdCluster(path, record.ports.etcd, { flags, onStart });
+    this.#etcd = new EtcdCluster(path, record.ports.etcd, {
+      flags,
+      password: etcdPasswordOf(record.passwords),
+      onStart,
+    });
     this.members = members.map(
       (place) =>
         new DemoMember({

@@ -6,6 +6,7 @@ import { Proxies } from '../local/proxy/proxies.ts';
 import { missingProxies } from '../local/proxy/proxy-program.ts';
 import { holdsWithin } from '../local/wait.ts';
 import type { DemoHome } from './demo-home.ts';
+import { etcdPasswordOf } from './demo-record.ts';
 import { SCOPE } from './member-file.ts';
 import { DemoWriter } from './writer.ts';
 
@@ -28,8 +29,17 @@ export class DemoProxies {
   constructor(options: DemoProxiesOptions) {
     const { home, member, etcdEndpoints, onStart } = options;
     const dir = join(home.path, 'proxy');
+    const etcdPassword = etcdPasswordOf(home.record.passwords);
     this.#options = options;
-    this.#proxies = new Proxies({ dir, scope: SCOPE, etcdEndpoints, member, ports: home.proxyPorts, onStart });
+    this.#proxies = new Proxies({
+      dir,
+      scope: SCOPE,
+      etcdEndpoints,
+      etcdPassword,
+      member,
+      ports: home.proxyPorts,
+      onStart,
+    });
   }
 
   /** Undefined unless the proxies are running. */

@@ -1,5 +1,5 @@
 // The demo's record in its directory. It is used to resume a kept cluster and to clean up after a demo that was killed.
-import { randomBytes } from 'node:crypto';
+import { createHmac, randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import type { Shape } from '../client/endpoint.ts';
 import { storedFile } from '../system/stored-file.ts';
@@ -29,4 +29,9 @@ export type Passwords = DemoRecord['passwords'];
 export function newPasswords(): Passwords {
   const password = (): string => randomBytes(18).toString('base64url');
   return { superuser: password(), replication: password(), rewind: password(), restapi: password() };
+}
+
+/** It is derived, so that a kept cluster has one whichever release wrote its record. */
+export function etcdPasswordOf({ superuser }: Passwords): string {
+  return createHmac('sha256', superuser).update('etcd').digest('base64url');
 }

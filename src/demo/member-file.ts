@@ -1,6 +1,7 @@
 // The configuration of one member: an ordinary Patroni file, as one would write it by hand.
+import { ETCD_USER } from '../local/etcd/etcd-login.ts';
 import { LOOPBACK } from '../local/network/host.ts';
-import type { Passwords } from './demo-record.ts';
+import { etcdPasswordOf, type Passwords } from './demo-record.ts';
 import type { DemoPorts, MemberPorts } from './ports.ts';
 
 export interface MemberPlace {
@@ -40,6 +41,8 @@ restapi:
 
 etcd3:
   hosts: [${etcdHosts.map(quoted).join(', ')}]
+  username: ${ETCD_USER}
+  password: ${quoted(etcdPasswordOf(passwords))}
 
 kornak:
   history:

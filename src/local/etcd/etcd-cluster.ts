@@ -8,6 +8,7 @@ import { findProgram, type Program } from '../process/launch.ts';
 import { DEMO_ERRORS } from '../../errors/demo.ts';
 import { StartError } from '../start-error.ts';
 import { holdsWithin } from '../wait.ts';
+import { requireLogin } from './etcd-login.ts';
 import { EtcdMember } from './etcd-member.ts';
 
 export interface EtcdAddress {
@@ -25,6 +26,8 @@ export interface EtcdOptions {
   readonly firstDataDir?: string;
   /** Replaces the readiness check, which uses plain HTTP. */
   readonly isServing?: (endpoint: string) => Promise<boolean>;
+  /** Turns authentication on, with this password for the root user. It must be random, because its hash is a cheap one. */
+  readonly password?: string;
   readonly onStart?: (program: Program) => void;
 }
 
@@ -35,6 +38,7 @@ export class EtcdCluster {
   readonly members: readonly EtcdMember[];
   readonly endpoints: readonly string[];
   readonly #isServing: EtcdOptions['isServing'];
+  readonly #password: string | undefined;
 
   /** Member N keeps its data in `dir/etcd-N` and logs to `dir/etcd-N.log`. Nothing runs until `heal` is called. */
   constructor(dir: string, addresses: readonly EtcdAddress[], options: EtcdOptions = {}) {
@@ -56,12 +60,14 @@ export class EtcdCluster {
         'listen-peer-urls': peerUrl(address),
         'initial-advertise-peer-urls': peerUrl(address),
         'initial-cluster': addresses.map((each, at) => `${nameOf(at)}=${peerUrl(each)}`).join(','),
+        ...(options.password !== undefined && { 'bcrypt-cost': '4' }),
         ...options.flags,
       };
       return new EtcdMember({ host, endpoint, controlEndpoint, flags, logFile: join(dir, `${name}.log`), onStart });
     });
     this.endpoints = this.members.map(({ endpoint }) => endpoint);
     this.#isServing = options.isServing;
+    this.#password = options.password;
   }
 
   /** Thaws and starts every member, and waits until each one serves linearizable reads. */
@@ -83,6 +89,7 @@ export class EtcdCluster {
 
   async #serves(member: EtcdMember): Promise<boolean> {
     if (this.#isServing !== undefined) return this.#isServing(member.endpoint);
+    if (this.#password !== undefined) return requireLogin(member, this.#password);
     return (await member.request('kv/range', { key: 'AA==' })) !== undefined;
   }
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import type { Member } from '../cluster/member.ts';
 import { KORNAK, type Product } from '../cluster/product.ts';
+import { ETCD_USER } from '../etcd/etcd-login.ts';
 import { LOOPBACK } from '../network/host.ts';
 import type { Program } from '../process/launch.ts';
 import { findServerOwner, giveTo } from '../process/postgres-account.ts';
@@ -24,6 +25,7 @@ export interface ProxiesOptions {
   readonly dir: string;
   readonly scope: string;
   readonly etcdEndpoints: readonly string[];
+  readonly etcdPassword?: string;
   /** Its file and its superuser are used to set up the proxies. */
   readonly member: Pick<Member, 'file' | 'target'>;
   readonly ports: ProxyPorts;
@@ -143,11 +145,12 @@ export class Proxies {
   }
 
   async #routerConfig(): Promise<JsonRecord> {
-    const { dir, scope, etcdEndpoints } = this.#options;
+    const { dir, scope, etcdEndpoints, etcdPassword } = this.#options;
+    const login = etcdPassword === undefined ? {} : { username: ETCD_USER, password: etcdPassword };
     return {
       scope,
       name: this.name,
-      etcd3: { hosts: etcdEndpoints.map((endpoint) => new URL(endpoint).host) },
+      etcd3: { hosts: etcdEndpoints.map((endpoint) => new URL(endpoint).host), ...login },
       kornak: { state_dir: join(dir, 'state'), routing: await this.settings() },
     };
   }

@@ -98,11 +98,14 @@ describe.skipIf(!canRun)('the container image', () => {
       const plan = await browse('api/plan', '-f', '-H', `X-CSRF-Token: ${csrfToken}`, '--json', '{"kind":"pause"}');
       expect(plan).toMatchObject({ code: 0 });
 
+      const stranger = await router.exec('etcdctl', '--endpoints', 'etcd:2379', 'get', '/service/shop/config');
+      expect(stranger).toMatchObject({ code: 1, stdout: '' });
+
       const refused = await router.exec('kornak-container', 'member');
       expect(refused.stderr).toContain('KORNAK_SUPERUSER_PASSWORD is not set');
       for (const container of [dashboard, router, ...members]) expect(await container.kill('TERM')).toBe('code 0');
       const logs = all.map(({ log }) => log()).join('');
-      for (const name of ['superuser', 'replication', 'restapi', 'dashboard'])
+      for (const name of ['superuser', 'replication', 'restapi', 'dashboard', 'etcd'])
         expect(logs).not.toContain(passwordOf(name));
     },
   );
