@@ -58,6 +58,8 @@ export function memberConfig(member: ConfiguredMember, shared: SharedConfig): Se
         ttl: 30,
         loop_wait: 10,
         retry_timeout: 10,
+        // Stated, because the default differs between Kornak, its older releases and Patroni.
+        synchronous_mode: false,
         maximum_lag_on_failover: MAXIMUM_LAG_BYTES,
         postgresql: { use_pg_rewind: true, parameters: { wal_log_hints: 'on' } },
         ...dcs,

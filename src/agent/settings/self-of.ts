@@ -30,6 +30,7 @@ function configured(outcome: Outcome) {
     tags,
     mayBootstrap: bootstrap !== undefined,
     hasCustomBootstrap: bootstrap?.method !== undefined,
+    leavesSynchronousMode: leavesSynchronousMode(outcome.config),
     watchdog: { mode: watchdog.mode, safetyMarginS: watchdog.safetyMarginS },
     listen: { listenAddresses, port },
     startTimeoutMs,
@@ -38,6 +39,12 @@ function configured(outcome: Outcome) {
     restoresAlone: replicaMethods.some((method) => method !== 'basebackup' && method.needsNoLeader),
     overrides: overridesOf(outcome),
   };
+}
+
+/** Synchronous mode would replace a `synchronous_standby_names` that the user has chosen. */
+function leavesSynchronousMode({ kornak, postgresql, bootstrap }: Outcome['config']): boolean {
+  const names = Object.keys({ ...bootstrap?.dynamic.parameters, ...postgresql.parameters });
+  return !kornak.isSynchronousByDefault || names.some((name) => name.toLowerCase() === 'synchronous_standby_names');
 }
 
 /** Missing pg_hba and pg_ident lines become empty lists. Otherwise the core would use those in /config, which may be untested. */

@@ -15,7 +15,6 @@ export function reviewIntent(config: LocalConfig, report: Report): void {
   reviewRecoveryConf(config, report);
   reviewRewindUser(config, report);
   reviewBootstrap(config, report);
-  reviewSynchronousMode(config, report);
   reviewPriorityTags(report);
   reviewLeaderTtl(config, report);
   reviewPauseTolerance(config, report);
@@ -138,17 +137,6 @@ function reviewBootstrap(config: LocalConfig, report: Report): void {
     path: ['bootstrap'],
     reason: 'is missing, so this member can join a cluster but does not create one',
     remedy: `to create it, run kornakctl -c FILE bootstrap ${config.scope}, or add bootstrap: {dcs: {}} to this file`,
-  });
-}
-
-/** Warns only if the file does not mention synchronous_mode. An explicit off is deliberate. */
-function reviewSynchronousMode(config: LocalConfig, report: Report): void {
-  if (config.bootstrap !== undefined && Object.hasOwn(config.bootstrap.dcs, 'synchronous_mode')) return;
-  if (valueAt(report.document, ['synchronous_mode']) !== undefined) return;
-  warn(report, 'defaultUsed', {
-    path: ['synchronous_mode'],
-    reason: 'is off unless set in /config, so a failover can lose recent commits',
-    remedy: 'to turn it on, run kornakctl -c FILE edit-config -s synchronous_mode=true',
   });
 }
 

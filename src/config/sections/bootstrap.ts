@@ -1,3 +1,4 @@
+import { isRecord } from '../../core/basics/json-record.ts';
 import type { BootstrapMethod } from '../../core/model/user-programs.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { serverParameters } from '../../core/settings/server-parameters.ts';
@@ -25,7 +26,8 @@ const SETTINGS = {
   )({
     key: 'initdb',
     default: [],
-    description: 'Options for initdb.',
+    description:
+      'Options for initdb. Data checksums are on unless it has no-data-checksums. If the superuser has a password and no auth option is given, logins through loopback need a password, and the socket uses peer authentication.',
   }),
   pgHba: lines({
     key: 'pg_hba',
@@ -86,5 +88,9 @@ function parseInitdbOptions(value: unknown, { path, report }: Place): readonly s
   for (const reason of options.problems) refuse(report, 'invalidValue', { path, reason });
   if (options.arguments.includes('--no-sync'))
     warn(report, 'ignoredSetting', { path, reason: 'option no-sync could lose the new cluster in a crash; ignored' });
-  return options.arguments.filter((argument) => argument !== '--no-sync');
+  const declinesChecksums = [value].flat().some((item) => isRecord(item) && item['data-checksums'] === false);
+  return [
+    ...options.arguments.filter((argument) => argument !== '--no-sync'),
+    ...(declinesChecksums ? ['--no-data-checksums'] : []),
+  ];
 }

@@ -31,6 +31,14 @@ const SETTINGS = {
     ...overrideOf(DYNAMIC_SETTINGS.standbyApplicationName),
     env: 'STANDBY_APPLICATION_NAME',
   }),
+  isSynchronousByDefault: flag({
+    key: 'synchronous_by_default',
+    env: 'SYNCHRONOUS_BY_DEFAULT',
+    default: true,
+    effect: 'new cluster',
+    description:
+      'Create a new cluster in synchronous mode, unless this file sets synchronous_mode or synchronous_standby_names. With false it is asynchronous, as in Patroni, and a failover can lose commits.',
+  }),
   stateDir: text({
     key: 'state_dir',
     env: 'STATE_DIR',

@@ -45,6 +45,8 @@ export interface Self {
   readonly hasBeforeStop?: boolean;
   /** The local file sets a `bootstrap.method` other than initdb. */
   readonly hasCustomBootstrap?: boolean;
+  /** The local file names its own synchronous standbys, or turns off `kornak.synchronous_by_default`. */
+  readonly leavesSynchronousMode?: boolean;
   /** The local file has a method that restores the data directory from a backup, without a leader. */
   readonly restoresAlone?: boolean;
   /** The watchdog settings in the local file; undefined if no watchdog is used. */

@@ -100,7 +100,7 @@ name: ${name}
 restapi: { listen: '127.0.0.1:${restPort}', connect_address: '127.0.0.1:${restPort}' }
 etcd3: { hosts: '${this.#etcd.endpoints.map((endpoint) => new URL(endpoint).host).join(',')}' }
 bootstrap:
-  dcs: { ttl: 20, loop_wait: 5, retry_timeout: 5, kornak: { leader_ttl: ${leaderTtl} }, postgresql: { use_pg_rewind: true } }
+  dcs: { ttl: 20, loop_wait: 5, retry_timeout: 5, synchronous_mode: false, kornak: { leader_ttl: ${leaderTtl} }, postgresql: { use_pg_rewind: true } }
   initdb: [data-checksums]
 postgresql:
   listen: 127.0.0.1:${pgPort}

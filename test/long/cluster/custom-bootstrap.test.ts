@@ -8,7 +8,7 @@ import { prepareCluster, type TestCluster, until } from '../../support/kornak-cl
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 
 const LATE_MS = 60_000;
-const DCS = { loop_wait: 2, postgresql: { parameters: { max_wal_senders: 10 } } };
+const DCS = { loop_wait: 2, synchronous_mode: false, postgresql: { parameters: { max_wal_senders: 10 } } };
 
 describe('another cluster, with passwords of its own', () => {
   const bench = new PostgresBench();

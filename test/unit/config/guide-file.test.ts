@@ -48,7 +48,6 @@ test('each ineffective setting is reported once, with its line and a remedy', as
     warning('postgresql.recovery_conf', 39),
     warning('postgresql.use_pg_rewind', 42),
     warning('bootstrap', undefined),
-    warning('synchronous_mode', undefined),
   ]);
 });
 
@@ -56,7 +55,6 @@ test('the remedies include the commands and the limit', async () => {
   const { findings } = await load([FILE], {});
   const text = findings.map(formatFinding).join('\n');
   expect(text).toContain('kornakctl -c FILE bootstrap saleor-cluster');
-  expect(text).toContain('kornakctl -c FILE edit-config -s synchronous_mode=true');
   expect(text).toContain('kornakctl -c FILE edit-config -p max_wal_senders=3');
   expect(text).toContain('must be a whole number, at least 4');
   expect(text).not.toMatch(/replicator_password|postgres_password/);

@@ -396,7 +396,7 @@ test('U10: names a member that has not confirmed', () => {
   expect(why).toMatch(/\(waiting for c\)$/);
 });
 
-describe('the default of failsafe_mode', () => {
+describe('the default of failsafe_mode and synchronous_mode', () => {
   const born = {
     initialize: { value: '', revision: 3 },
     bootstrapper: 'a',
@@ -412,13 +412,14 @@ describe('the default of failsafe_mode', () => {
   test('is on for a cluster that Kornak bootstraps', () => {
     expect(written(view(born), { ttl: 30 })).toEqual({
       ttl: 30,
+      synchronous_mode: true,
       failsafe_mode: true,
       kornak: { replace_slow_standby: true },
     });
   });
 
   test('can be overridden in the bootstrap configuration', () => {
-    const given = { failsafe_mode: false, kornak: { replace_slow_standby: false } };
+    const given = { synchronous_mode: false, failsafe_mode: false, kornak: { replace_slow_standby: false } };
     expect(written(view(born), given)).toEqual(given);
   });
 

@@ -5,14 +5,22 @@ import type { Context } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
 import type { Ruling } from '../context/ruling.ts';
 
-/** A cluster that Kornak initializes has failsafe mode on and replaces slow standbys, unless the configuration file says otherwise. */
+/**
+ * A cluster that Kornak initializes is synchronous, has failsafe mode on and replaces slow standbys, unless the configuration file says
+ * otherwise. Existing data gets none of this, because other members may already follow it.
+ */
 function initialConfig(ctx: Context, view: ClusterView): Readonly<Record<string, unknown>> {
-  const { initialConfig: given } = ctx.obs.self;
+  const { initialConfig: given, leavesSynchronousMode } = ctx.obs.self;
   const isNew = view.initialize.value === '' && view.bootstrapper === ctx.me;
   if (!isNew) return given;
   const { failsafe_mode = true } = given;
   const kornak = given['kornak'] ?? {};
-  return { ...given, failsafe_mode, kornak: isRecord(kornak) ? { replace_slow_standby: true, ...kornak } : kornak };
+  return {
+    ...given,
+    ...(leavesSynchronousMode !== true && { synchronous_mode: given['synchronous_mode'] ?? true }),
+    failsafe_mode,
+    kornak: isRecord(kornak) ? { replace_slow_standby: true, ...kornak } : kornak,
+  };
 }
 
 /**

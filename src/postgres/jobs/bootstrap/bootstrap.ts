@@ -1,4 +1,5 @@
 import { rm } from 'node:fs/promises';
+import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { Job, JobFacts } from '../../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
@@ -17,6 +18,7 @@ import { clearUnfinished, markUnfinished } from '../../access/data/unfinished-ma
 import { readIfPresent, writeFileIfChanged } from '../../../system/write-file.ts';
 import { postBootstrap } from './post-bootstrap.ts';
 import { customBootstrap } from './custom-bootstrap.ts';
+import { authOptions, linesForRolesWithoutPassword, withChecksums } from './initdb-defaults.ts';
 import { createRoles } from './create-roles.ts';
 import { assertStopped, type JobContext, tool } from '../context/job-context.ts';
 
@@ -31,10 +33,11 @@ export async function bootstrap(context: JobContext, job: Bootstrap): Promise<Jo
   if (!(await isEmptyDirectory(options.dataDir))) {
     throw new JobFailure(POSTGRES_ERRORS.dataDirectoryNotEmpty({ dataDir: options.dataDir }));
   }
+  const hasConfiguredHba = (options.pgHba ?? job.settings.pgHba ?? []).length > 0;
   await markUnfinished(options, 'bootstrap');
   try {
     await (options.bootstrapMethod === undefined
-      ? initdb(context)
+      ? initdb(context, hasConfiguredHba)
       : customBootstrap(context, options.bootstrapMethod, job.settings));
   } catch (error) {
     await killDataWriters(context);
@@ -45,8 +48,7 @@ export async function bootstrap(context: JobContext, job: Bootstrap): Promise<Jo
   await forgetCreatedDirectory(options);
   await forgetSharedConfig(options);
   const written = await context.configuration.write({ settings: job.settings, role: { kind: 'primary' }, isNew: true });
-  const hasConfiguredHba = (options.pgHba ?? job.settings.pgHba ?? []).length > 0;
-  if (!hasConfiguredHba && (options.bootstrapPgHba ?? []).length > 0) await appendHba(context);
+  if (!hasConfiguredHba) await extendHba(context);
   await createRolesAndRunProgram(context, written);
   await clearUnfinished(options);
   return {};
@@ -63,14 +65,19 @@ async function createRolesAndRunProgram(context: JobContext, written: WrittenCon
   await createRoles(context, 'all', written.confPath);
 }
 
-async function initdb(context: JobContext): Promise<void> {
+async function initdb(context: JobContext, hasConfiguredHba: boolean): Promise<void> {
   const { options } = context;
   await createDataDirectory(options);
   await clearStaleDirectories(context, walDirectory(options.initdbOptions));
   context.progress('running initdb');
   const { username, password } = options.superuser;
   const passwordFile = join(options.stateDir, 'initdb-password');
-  const args = [...options.initdbOptions, `--username=${username}`, `--pgdata=${options.dataDir}`];
+  const args = [
+    ...withChecksums(options.initdbOptions, context.binaries.majorVersion),
+    ...(hasConfiguredHba ? [] : authOptions(options.initdbOptions, options, userInfo().username)),
+    `--username=${username}`,
+    `--pgdata=${options.dataDir}`,
+  ];
   try {
     if (password !== undefined) {
       await writeFileIfChanged({ path: passwordFile, mode: 0o600, owner: options.runAs }, `${password.reveal()}\n`);
@@ -86,9 +93,12 @@ async function initdb(context: JobContext): Promise<void> {
   }
 }
 
-async function appendHba({ options }: JobContext): Promise<void> {
+async function extendHba({ options }: JobContext): Promise<void> {
+  const first =
+    options.bootstrapMethod === undefined ? linesForRolesWithoutPassword(options.initdbOptions, options) : [];
+  const last = options.bootstrapPgHba ?? [];
+  if (first.length === 0 && last.length === 0) return;
   const path = join(configDirOf(options), 'pg_hba.conf');
-  const text = (await readIfPresent(path)) ?? '';
-  const lines = (options.bootstrapPgHba ?? []).join('\n');
-  await writeFileIfChanged({ path, mode: 0o600, owner: options.runAs }, `${text}\n${lines}\n`);
+  const lines = [...first, (await readIfPresent(path)) ?? '', ...last];
+  await writeFileIfChanged({ path, mode: 0o600, owner: options.runAs }, `${lines.join('\n')}\n`);
 }
