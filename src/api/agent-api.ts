@@ -54,6 +54,7 @@ const RECOVERY = DECISION.extend({
   lsn: optionalCount,
   exact: flag.describe('False if there may be more WAL on disk than `lsn`.'),
   wal: anyObject.optional().describe('`state` and `end`, while the WAL is damaged or in doubt.'),
+  promote_command: optionalText.describe('For a standby that has replayed its WAL and still accepts no connections.'),
   was_primary: flag,
   tags: anyObject,
   never_leader: flag,

@@ -47,6 +47,8 @@ import { BriefWork } from './jobs/run/brief-work.ts';
 import { StatusReader } from './observe/status/status-reader.ts';
 import { ChecksumWatch } from './observe/health/checksum-watch.ts';
 import { ServerProbe } from './observe/health/server-probe.ts';
+import { SmartShutdown } from './observe/health/smart-shutdown.ts';
+import { manualPromotionOf } from './observe/status/manual-promotion.ts';
 import { jobHas } from '../core/model/job-kinds.ts';
 import { AheadWatch } from './observe/health/ahead-watch.ts';
 import { LostFilesWatch } from './observe/storage/lost-files-watch.ts';
@@ -98,6 +100,7 @@ export class LocalServer implements Postgres {
   readonly #archive: ArchiveShortcut;
   readonly #brief: BriefWork;
   readonly #backlog: BacklogArchiver;
+  readonly #smartShutdown: SmartShutdown;
 
   #pausedAs: string | undefined;
 
@@ -125,6 +128,7 @@ export class LocalServer implements Postgres {
     this.#logicalSlots = new LogicalSlotTender(options, () => this.#notify('logical slots were updated'));
     this.#backlog = new BacklogArchiver(options);
     this.#saved = new SavedData(options);
+    this.#smartShutdown = new SmartShutdown(options);
     this.#checksums = new ChecksumWatch(options);
     const isWatched = options.diskProgram !== undefined;
     const postmasterNow = (): PostmasterId | undefined => this.#postmaster.find();
@@ -167,6 +171,9 @@ export class LocalServer implements Postgres {
     );
     const trouble = this.#ahead.consider({ data, sql }, found);
     this.#lostFiles.consider({ data, postmaster, sql });
+    if (postmaster !== undefined && this.#jobKind === undefined && data.kind === 'cluster')
+      this.#smartShutdown.consider(postmaster, this.#pidFile);
+    const work = this.#work.consider({ postmaster, sql, starting: starting || this.#refusesConnections });
     const hasCrashed = postmaster === undefined && isCrashedPrimary(data);
     // The pid file may have been read before the postmaster exited.
     if (hasCrashed && before !== undefined) await this.#look(deadline).catch(() => undefined);
@@ -175,7 +182,8 @@ export class LocalServer implements Postgres {
       postmaster,
       starting,
       recovers: this.#refusesConnections && isReady(this.#pidFile),
-      work: this.#work.consider({ postmaster, sql, starting: starting || this.#refusesConnections }),
+      work,
+      manualPromotion: manualPromotionOf({ data, starting, work }, this.#installation.known, this.#options),
       sql,
       exitedAfterCrash: hasCrashed && this.#postmaster.exitedByItself(),
       isAheadOfPrimary: this.#ahead.isAhead,

@@ -26,6 +26,7 @@ export const getRecovery: Handler<'GET /kornak/recovery'> = (_, { runtimeApi, si
     timeline: position?.timeline,
     lsn: position?.lsn,
     exact: isExact,
+    promote_command: observation.postgres.manualPromotion,
     wal: walReportFields(situation.member?.kornak?.wal),
     was_primary: wasPrimary(control, observation),
     tags: observation.self.tags,

@@ -1,4 +1,5 @@
 // What an operator can do now to end an outage, given a recovery plan. Each piece of advice must be one that the agents accept.
+import { unguardedLeaderOf } from '../election/unguarded.ts';
 import type { ClusterView, MemberData } from '../model/cluster.ts';
 import { hasLostFiles } from '../model/fitness.ts';
 import type { RecoveryFacts, RecoveryPlan } from './recovery-plan.ts';
@@ -6,9 +7,10 @@ import type { RecoveryFacts, RecoveryPlan } from './recovery-plan.ts';
 /**
  * promote: run a manual failover. start: repair what keeps PostgreSQL down. untag: allow the member to lead.
  * await: bring back the plan's unseen members instead of promoting this one.
+ * open: promote a standby that accepts no connections with pg_ctl. compare: first find which of the plan's rivals has the most WAL.
  */
 export interface RecoveryAdvice {
-  readonly kind: 'promote' | 'start' | 'untag' | 'await';
+  readonly kind: 'promote' | 'start' | 'untag' | 'await' | 'open' | 'compare';
   readonly member: string;
 }
 
@@ -19,17 +21,21 @@ export function awaitsManualFailover(data: MemberData | undefined): boolean {
 
 /** Undefined if an intact primary is running, if etcd is unreachable, or if no member that answered has data. */
 export function recoveryAdvice(
-  { winner, fallback, tagged, unseen }: RecoveryPlan,
+  { winner, fallback, tagged, unseen, rivals = [] }: RecoveryPlan,
   all: readonly RecoveryFacts[],
   view: ClusterView | undefined,
 ): RecoveryAdvice | undefined {
   if (view === undefined) return undefined;
+  // Unlike a failover, pg_ctl does not check that no other primary runs.
+  const isVacant = view.leader === undefined && unguardedLeaderOf(view) === undefined;
+  if (rivals[0] !== undefined) return isVacant ? { kind: 'compare', member: rivals[0] } : undefined;
   const chosen = all.find(({ name }) => name === (winner ?? fallback?.name));
   // A leader that has not answered may be serving.
   if (chosen === undefined)
     return tagged && view.leader === undefined ? { kind: 'untag', member: tagged.name } : undefined;
   const { name: member, server } = chosen;
   if (server === 'primary' && tagged !== undefined) return { kind: 'untag', member: tagged.name };
+  if (chosen.promoteCommand !== undefined && isVacant && unseen === undefined) return { kind: 'open', member };
   if (needsStart(chosen, view)) return { kind: 'start', member };
   return view.leader === undefined ? { kind: unseen === undefined ? 'promote' : 'await', member } : undefined;
 }

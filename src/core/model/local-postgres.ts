@@ -211,6 +211,8 @@ export interface LocalPostgres {
   readonly recovers?: boolean;
   /** The progress of recovery, or of a job that runs while the server is down. */
   readonly work?: LongWork | undefined;
+  /** The command that promotes this standby. Set only while it accepts no connections and has no more WAL to replay. */
+  readonly manualPromotion?: string | undefined;
   /** The postmaster exited by itself, as it does after the crash of one of its processes with `restart_after_crash` off. */
   readonly exitedAfterCrash?: boolean;
   /** This standby has replayed WAL that its primary lost on the same timeline. It lasts until the data is replaced. */

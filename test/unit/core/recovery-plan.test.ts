@@ -213,3 +213,51 @@ describe('the advice', () => {
     expect(advised([stopped], [member('a')])).toEqual({ winner: 'a', kind: 'start', member: 'a' });
   });
 });
+
+function adviceFor(all: readonly RecoveryFacts[], cluster = view({ sync: sync() })) {
+  const plan = planRecovery(all, cluster);
+  return { winner: plan.winner, ...recoveryAdvice(plan, all, cluster) };
+}
+
+test('an old copy of the last leader is not advised while only a tag excludes an intact standby', () => {
+  const end = 900_000_000;
+  const reported = { value: { ...last(false).value, lsn: at(end) }, revision: 11 };
+  const cluster = view({ sync: sync(), last: reported, status: { ...view().status, optime: at(end) } });
+  const all = [facts('a', 1000), facts('b', end, { neverLeader: 'it is tagged nofailover' })];
+  expect(adviceFor(all, cluster)).toMatchObject({ kind: 'untag', member: 'b' });
+});
+
+describe('a standby that has replayed its WAL and accepts no connections', () => {
+  const closed = { server: 'starting', isExact: false, promoteCommand: 'pg_ctl promote' };
+
+  test('is promoted by hand if it is synchronous, whatever the lower bounds of the others are', () => {
+    const all = [facts('b', 900, closed), facts('d', 1000, closed)];
+    expect(adviceFor(all)).toEqual({ winner: 'b', kind: 'open', member: 'b' });
+  });
+
+  test('yields to a synchronous standby that is open', () => {
+    expect(adviceFor([facts('b', 1000, closed), facts('c', 900)])).toEqual({
+      winner: 'c',
+      kind: 'promote',
+      member: 'c',
+    });
+  });
+
+  test('must be compared with the other voters in quorum mode', () => {
+    const cluster = view({ sync: sync(1) });
+    const all = [facts('b', 900, closed), facts('c', 1000)];
+    expect(planRecovery(all, cluster)).toMatchObject({ winner: undefined, rivals: ['c', 'b'] });
+    expect(adviceFor(all, cluster).kind).toBe('compare');
+  });
+
+  test('is no safe candidate if it is asynchronous', () => {
+    expect(adviceFor([facts('d', 900, closed)])).toEqual({ winner: undefined, kind: 'open', member: 'd' });
+  });
+
+  test.each([
+    ['holds the lock', { leader: leaderKey('a') }],
+    ['may run unguarded', { unguarded: [{ name: 'a', term: 10, revision: 8 }] }],
+  ])('is not promoted by hand while another member %s', (_, more) => {
+    expect(adviceFor([facts('b', 900, closed)], view({ sync: sync(), ...more })).kind).toBe('start');
+  });
+});

@@ -103,9 +103,28 @@ function bringBackText(cluster: string, candidate: string, unseen: readonly stri
   ].join('\n');
 }
 
-function adviceText({ cluster, facts, plan }: Found, { kind, member }: RecoveryAdvice): string {
+function promotionLine({ cluster, facts }: Found, member: string): string {
+  const command = facts.find(({ name }) => name === member)?.promoteCommand;
+  return command === undefined
+    ? `To promote ${member} now, run: ${failoverCommand(cluster, member)}`
+    : `To promote ${member} now, run this on its machine as the owner of its data directory: ${command}`;
+}
+
+function comparisonText(found: Found, rivals: readonly string[]): string {
+  return [
+    `Find where the WAL ends on each of ${rivals.join(', ')}, and promote only the member with the highest position.`,
+    'If the table says "at least", use the last position that PostgreSQL has logged there, as in "invalid record length at 0/5001A28".',
+    ...rivals.map((name) => promotionLine(found, name)),
+  ].join('\n');
+}
+
+function adviceText(found: Found, { kind, member }: RecoveryAdvice): string {
+  const { cluster, facts, plan } = found;
+  if (kind === 'compare') return comparisonText(found, plan.rivals ?? []);
+  if (kind === 'open')
+    return `${member} has replayed its WAL but accepts no connections, so it cannot be elected.\n${promotionLine(found, member)}`;
   if (kind === 'await') return bringBackText(cluster, member, plan.unseen ?? []);
-  if (kind === 'promote') return `To promote ${member} now, run: ${failoverCommand(cluster, member)}`;
+  if (kind === 'promote') return promotionLine(found, member);
   const again = 'If the cluster then has no primary, run this command again.';
   const why = facts.find(({ name }) => name === member)?.why ?? 'nothing';
   return kind === 'start'

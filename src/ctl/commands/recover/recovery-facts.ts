@@ -64,7 +64,9 @@ export async function gatherAll(
 
 function factsOf(name: string, body: Received<'GET /kornak/recovery'>): RecoveryFacts {
   const { control, timeline } = body;
-  const [lsn, tags, { wal }] = [lsnFrom(body.lsn), tagsFrom(body), walReportIn(body)];
+  const lsn = lsnFrom(body.lsn);
+  const tags = tagsFrom(body);
+  const { wal } = walReportIn(body);
   return {
     name,
     systemId: control?.system_identifier,
@@ -72,6 +74,7 @@ function factsOf(name: string, body: Received<'GET /kornak/recovery'>): Recovery
     server: body.server ?? 'unknown',
     position: timeline === undefined || lsn === undefined ? undefined : { timeline, lsn },
     isExact: body.exact === true,
+    promoteCommand: body.promote_command,
     wasPrimary: body.was_primary === true,
     priority: failoverPriority(tags),
     walProblem: wal && WAL_PROBLEMS[wal.state],
