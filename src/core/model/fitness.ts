@@ -18,8 +18,9 @@ export const DAMAGE_CAPABILITY = 'damage';
  * updating: setup is replacing its packages. It only explains the `library` that comes with it, which 0.6.0 understands too.
  * tablespace: one is slow or accepts no writes. restarted: the agent has just repaired failing sessions. Both only raise an alert.
  * machine: every new session fails for a lack of processes, memory or the like. It only raises an alert too.
- * reload: a mistake in a file makes PostgreSQL ignore every reload. It is only reported.
- * watchdog: a required watchdog cannot be used, so the member never leads. It can still be a synchronous standby, and vote.
+ * reload: a mistake in a file makes PostgreSQL ignore every reload, so the member can neither vote nor be promoted.
+ * watchdog: a required watchdog cannot be used, so the member never leads. It can still vote.
+ * With either of these two, a member is the synchronous standby only if no other can be.
  */
 export const CONCERN_KINDS = [
   'volume',
@@ -120,6 +121,10 @@ export function lacksWatchdog(member: FitnessReport | undefined): boolean {
   return concernText(member, 'watchdog') !== undefined;
 }
 
+function hasIgnoredReloads(member: FitnessReport | undefined): boolean {
+  return concernText(member, 'reload') !== undefined;
+}
+
 /** An unfit member is no rival of a fit one. Among unfit members, the one with the most WAL must still win. */
 export function isLessFit(member: FitnessReport | undefined, other: FitnessReport | undefined): boolean {
   return whyUnfit(member) !== undefined && whyUnfit(other) === undefined;
@@ -156,8 +161,11 @@ export function isLastResort(member: FitnessReport | undefined): boolean {
   return whyLastResort(member) !== undefined;
 }
 
-/** The least serious first. A package repairs a mismatch, and a damaged member can still be promoted automatically. */
-const DRAWBACKS = [isMismatched, isDamaged, needsReindex];
+/**
+ * The least serious first. A package repairs a mismatch, and a damaged member can still be promoted automatically. Not even an
+ * operator can promote a member with one of the last two.
+ */
+const DRAWBACKS = [isMismatched, isDamaged, needsReindex, lacksWatchdog, hasIgnoredReloads];
 
 /** For the leader's choices: lower is better, and 0 means no drawback. Each one outweighs all lesser ones together. */
 export function drawbackOf(member: FitnessReport | undefined): number {

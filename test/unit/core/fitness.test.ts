@@ -198,6 +198,10 @@ describe('a member with damaged pages', () => {
     [['damage'], [], 'c'],
     [['damage', 'collation'], ['collation'], 'c'],
     [['damage'], ['reindex'], 'b'],
+    [['watchdog'], [], 'c'],
+    [['reload'], [], 'c'],
+    [['watchdog'], ['damage'], 'c'],
+    [['watchdog'], ['reload'], 'b'],
   ])('is synchronous only if no better one could take over: %j against %j', (b, c, name) => {
     const members = [
       syncMember('b', { drawback: drawbackOf(reporting(...b)), priority: 9 }),
