@@ -96,6 +96,16 @@ test('a standby reports that it has replayed everything although its restore_com
   await member.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'a test' });
 });
 
+test('a standby reports that too if its restore_command is slow only for segments', async () => {
+  const command = 'case %f in *.history) ;; *) sleep 1 ;; esac; false';
+  const member = await copyOf(
+    'patient',
+    withParameters({ restore_command: command, wal_retrieve_retry_interval: '100ms' }),
+  );
+  await eventually('all is replayed', async () => (await member.standbyStatus()).replayedAll);
+  await member.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'a test' });
+});
+
 test("another server's timeline is named, and the standby starts once the archive is rid of it", async () => {
   const settings = withParameters({ restore_command: `cp ${archive}/%f %p` });
   const member = await copyOf('misled', settings);

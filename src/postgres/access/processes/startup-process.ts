@@ -63,6 +63,20 @@ export function looksForTimelines(startupPid: number): boolean {
   return startup !== undefined && childrenOf(startup, (title) => /[0-9A-F]{8}\.history/.test(title)).length > 0;
 }
 
+/** One run of `restore_command` for a WAL segment. */
+export interface SegmentRequest {
+  readonly segment: string;
+  readonly process: PostmasterId;
+}
+
+/** The request that the startup process is waiting for. Only its own child counts, because a command may retry by itself. */
+export function segmentRequestOf(startupPid: number): SegmentRequest | undefined {
+  const startup = readProcess(startupPid);
+  const [process] = startup === undefined ? [] : childrenOf(startup, () => true);
+  const segment = process && /\b[0-9A-F]{24}\b/.exec(titleOf(process.pid))?.[0];
+  return process === undefined || segment === undefined ? undefined : { segment, process };
+}
+
 /** Kills the pgBackRest that Kornak's `restore_command` is waiting for. The script around it then reports a miss. */
 export function endArchiveRequest(postmaster: PostmasterId): void {
   const endBelow = (parent: PostmasterId): void => {

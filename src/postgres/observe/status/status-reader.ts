@@ -15,7 +15,8 @@ import { Retransmissions } from './retransmissions.ts';
 import type { ServerAccess } from './server-access.ts';
 import { type HeldWal, StandbyTimeline } from './standby-timeline.ts';
 import { StartupParameters } from './startup-parameters.ts';
-import { looksForTimelines, wakeStartup } from '../../access/processes/startup-process.ts';
+import { ArchiveRequests } from './archive-requests.ts';
+import { wakeStartup } from '../../access/processes/startup-process.ts';
 import { activityOf, type StatusAnswer, statusAnswerFromText } from './status-answer.ts';
 import { replayStallOf } from './replay-conflicts.ts';
 import type { ArchiveSettings } from '../../access/wal/archive-shortcut.ts';
@@ -41,6 +42,7 @@ export class StatusReader {
   #isPrimary = false;
   /** The startup process that was seen at the end of the WAL on disk. */
   #replayedAllBy: number | undefined;
+  readonly #archiveRequests = new ArchiveRequests();
   #waitsForWal = false;
   /** The end of the upstream's WAL when this startup process was first seen streaming. */
   #catchUp: { readonly startupPid: number | undefined; readonly lsn: Lsn } | undefined;
@@ -241,7 +243,8 @@ export class StatusReader {
     if (this.#replayedAllBy === startup.pid) return true;
     // With a restore_command that fails slowly, it never waits. This counts from the next status: this one's positions
     // are older.
-    if ((answer.restoreCommand ?? '') !== '' && looksForTimelines(startup.pid)) this.#replayedAllBy = startup.pid;
+    if ((answer.restoreCommand ?? '') !== '' && this.#archiveRequests.showEndOfWal(startup.pid))
+      this.#replayedAllBy = startup.pid;
     return false;
   }
 }
