@@ -9,7 +9,7 @@ export const RELEASE_JOBS = [
   'debian-13/restore/right-data',
   'applications/vendure',
   // Earlier releases: their interfaces, their agents beside this one, and what they stored and installed.
-  'debian-13/upgrade/installed-0.11.0',
+  'debian-13/upgrade/installed-0.12.0',
   'debian-13/upgrade/rolling-upgrade',
   'upgrade/mixed-backups',
   'debian-13/upgrade/commands',

@@ -7,7 +7,18 @@ import { buildRelease } from '../upgrade/released-checkout.ts';
 /** Installs the package of a released version. */
 export async function installRelease(
   { room }: SetupLab,
-  version: '0.2.0' | '0.3.0' | '0.4.0' | '0.5.0' | '0.6.0' | '0.7.0' | '0.8.0' | '0.9.0' | '0.10.0' | '0.11.0',
+  version:
+    | '0.2.0'
+    | '0.3.0'
+    | '0.4.0'
+    | '0.5.0'
+    | '0.6.0'
+    | '0.7.0'
+    | '0.8.0'
+    | '0.9.0'
+    | '0.10.0'
+    | '0.11.0'
+    | '0.12.0',
   machines = room.machines,
 ): Promise<void> {
   const checkout = await buildRelease(version);

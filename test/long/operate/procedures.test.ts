@@ -164,11 +164,11 @@ describe.skipIf(!HAS_PGBACKREST)("the manual's procedures", { timeout: 180_000 }
     expect(await writer.lost()).toEqual([]);
   });
 
-  test.skipIf(!historyHasRelease('0.11.0'))(
+  test.skipIf(!historyHasRelease('0.12.0'))(
     'Going back one release',
     { timeout: BUILD_TIMEOUT_MS + 180_000 },
     async () => {
-      const release = await buildRelease('0.11.0');
+      const release = await buildRelease('0.12.0');
       const downgraded = new Set<string>();
       const cluster = await clusterWithBackups({
         members: ['a', 'b'],
@@ -197,7 +197,7 @@ describe.skipIf(!HAS_PGBACKREST)("the manual's procedures", { timeout: 180_000 }
         expect(await startTime()).toBe(before);
       }
 
-      expect((await oldCtl('version', cluster.scope)).stdout).not.toContain('0.12');
+      expect((await oldCtl('version', cluster.scope)).stdout).not.toContain('0.13');
       await backupsReady(leader);
       expect(JSON.parse((await oldCtl('backup', 'drill', '--json')).stdout)).toMatchObject({ ok: true, label });
       await cluster.synchronous();

@@ -45,7 +45,7 @@ function fieldsOf(value: unknown, path = ''): readonly string[] {
 
 test
   .skipIf(!historyHasRelease('0.4.0'))
-  .each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0'] as const)(
+  .each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'] as const)(
   'kornakctl keeps the exit codes and JSON fields of release %s',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
   async (version) => {

@@ -24,7 +24,7 @@ const KEYS = `select count(*) as value from pg_constraint where conname in ('ret
 
 describe
   .skipIf(!historyHasRelease('0.7.0') || binDirOf(17) === undefined)
-  .each(['0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0'] as const)('an import and release %s', (version) => {
+  .each(['0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'] as const)('an import and release %s', (version) => {
   let released: { startImport: typeof startImport; finishImport: typeof finishImport };
 
   beforeAll(async () => {
@@ -78,8 +78,8 @@ describe
   });
 
   // The release would leave the database's users locked out.
-  // This version writes the same record as 0.10.0 and 0.11.0.
-  if (version === '0.10.0' || version === '0.11.0') return;
+  // This version writes the same record as 0.10.0 to 0.12.0.
+  if (['0.10.0', '0.11.0', '0.12.0'].includes(version)) return;
   test('the release refuses to finish an import that this version began', async () => {
     const { hosted, target } = await begun(startImport);
 

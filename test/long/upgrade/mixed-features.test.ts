@@ -11,7 +11,7 @@ import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-ch
 
 test
   .skipIf(!HAS_PGBACKREST || !historyHasRelease('0.2.0'))
-  .each(['0.2.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0'] as const)(
+  .each(['0.2.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'] as const)(
   'an upgraded leader undoes the restores of release %s, and works with its replica and its kornakctl',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
   async (version) => {

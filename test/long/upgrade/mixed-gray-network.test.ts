@@ -10,7 +10,7 @@ const LARGE_RECORD = `set synchronous_commit = local; select pg_logical_emit_mes
 
 test
   .skipIf(hardwareMissing() !== undefined || !historyHasRelease('0.3.0'))
-  .each(['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0'] as const)(
+  .each(['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'] as const)(
   'a leader replaces a stalled standby of release %s, and resigns in favor of one',
   { timeout: BUILD_TIMEOUT_MS + 240_000 },
   async (version) => {

@@ -33,7 +33,7 @@ async function switchOver(cluster: Cluster, from: Member, to: Member): Promise<v
 const commandLine = (member: Member): Promise<string> => readFile(`/proc/${member.agentPid}/cmdline`, 'utf8');
 const startTime = (member: Member): Promise<unknown> => member.sql('select pg_postmaster_start_time()::text');
 
-test.for(['0.1.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0'] as const)(
+test.for(['0.1.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'] as const)(
   'a rolling upgrade from release %s loses no acknowledged commit',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
   async (version, { skip }) => {

@@ -11,7 +11,9 @@ import { BUILD_TIMEOUT_MS, historyHasRelease } from './released-checkout.ts';
 const NODES = [1, 2, 3];
 const WINDOW = 'kornakctl -c cluster.yml setup window';
 
-export function testStoppedWindow(version: '0.6.0' | '0.7.0' | '0.8.0' | '0.9.0' | '0.10.0' | '0.11.0'): void {
+export function testStoppedWindow(
+  version: '0.6.0' | '0.7.0' | '0.8.0' | '0.9.0' | '0.10.0' | '0.11.0' | '0.12.0',
+): void {
   test.skipIf(machinesMissing() ?? !historyHasRelease(version))(
     `a turn that stopped under ${version} is resumed from the control machine, and this version finishes it after the reboot`,
     { timeout: BUILD_TIMEOUT_MS + 1_200_000 },

@@ -10,7 +10,20 @@ const RECORDED = readFileSync(new URL('../../fixtures/agent-responses/responses.
   .trim()
   .split('\n')
   .map((line) => JSON.parse(line) as [releases: string[], route: AgentRoute, body: unknown]);
-const RELEASES = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0'];
+const RELEASES = [
+  '0.1.0',
+  '0.2.0',
+  '0.3.0',
+  '0.4.0',
+  '0.5.0',
+  '0.6.0',
+  '0.7.0',
+  '0.8.0',
+  '0.9.0',
+  '0.10.0',
+  '0.11.0',
+  '0.12.0',
+];
 
 const schemaOf = (route: AgentRoute) => (AGENT_API[route].answers as Record<number, unknown>)[200] as z.ZodType;
 

@@ -14,7 +14,7 @@ import { observeSurface, type Surface } from './observe-surface.ts';
 import { LATER_RELEASES, released } from './released.ts';
 
 const FILES = released('tasks', '0.2.0') as Record<string, string>;
-const surface = await observeSurface();
+const surface = await observeSurface({ withHidden: true });
 
 test.each(['commands', 'routes', 'settings'] as const)('all released %s still exist', (part) => {
   const before = LATER_RELEASES.flatMap((version) => (released('surface', version) as Surface)[part]);

@@ -8,18 +8,22 @@ import { aSession } from '../ctl/a-session.ts';
 
 export type Surface = Readonly<Record<'commands' | 'routes' | 'settings', readonly string[]>>;
 
-function usagesOf(command: Command, above: string): readonly string[] {
+function usagesOf(command: Command, above: string, withHidden: boolean): readonly string[] {
   const name = `${above} ${command.name()}`.trim();
-  const flags = command.options.flatMap(({ short, long, required, argChoices }) =>
+  const visible = command.createHelp().visibleCommands(command);
+  const commands = command.commands.filter((each) => withHidden || visible.includes(each));
+  const options = command.options.filter(({ hidden }) => withHidden || !hidden);
+  const flags = options.flatMap(({ short, long, required, argChoices }) =>
     [short, long]
       .filter((flag) => flag !== undefined)
       .flatMap((flag) => (argChoices ?? [required ? 'VALUE' : '']).map((value) => `${name} ${flag} ${value}`.trim())),
   );
   const positions = command.registeredArguments.map((_, index) => `${name} ARGUMENT${index + 1}`);
-  return [name, ...positions, ...flags, ...command.commands.flatMap((each) => usagesOf(each, name))];
+  return [name, ...positions, ...flags, ...commands.flatMap((each) => usagesOf(each, name, withHidden))];
 }
 
-export async function observeSurface(): Promise<Surface> {
+/** Hidden commands and options are not promised, so a release is recorded without them. */
+export async function observeSurface({ withHidden = false } = {}): Promise<Surface> {
   const session = aSession({});
   const parts = {
     terminal: session.terminal,
@@ -29,7 +33,7 @@ export async function observeSurface(): Promise<Surface> {
   };
   const features = await Promise.all(Object.values(FEATURES).map((load) => load()));
   return {
-    commands: usagesOf(ctlProgram(parts), ''),
+    commands: usagesOf(ctlProgram(parts), '', withHidden),
     routes: features.flatMap(({ name, routes }) =>
       [...routes, ...TASK_ROUTES].map(({ method, path }) => `${method} /kornak/${name}${path}`),
     ),

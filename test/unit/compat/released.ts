@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** The fixtures of these releases hold what each added to the one before. */
+/** The fixtures of these releases hold what each added to the one before. Those of 0.12.0 are complete. */
 export const LATER_RELEASES = [
   '0.2.0',
   '0.3.0',
@@ -12,6 +12,7 @@ export const LATER_RELEASES = [
   '0.9.0',
   '0.10.0',
   '0.11.0',
+  '0.12.0',
 ] as const;
 
 /** A recording of a release. The README beside the files says how each was made. */

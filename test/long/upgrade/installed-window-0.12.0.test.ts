@@ -1,0 +1,3 @@
+import { testStoppedWindow } from './stopped-window.ts';
+
+testStoppedWindow('0.12.0');
