@@ -162,6 +162,10 @@ export interface Options {
   /** Quorum-based instead of priority-based synchronous replication. */
   readonly isQuorum: boolean;
   readonly isStrict: boolean;
+  /** `kornak.require_standby` is on. It then stands in for `synchronous_mode_strict`, if `isStrict` is set too. */
+  readonly requiresStandby?: boolean;
+  /** The mean time between two losses of all standbys. Absent: never. */
+  readonly losesStandbysEveryMs?: number;
   readonly maximumLagOnSyncnodeBytes: number;
   readonly leaderTtlMs: number;
   /** `kornak.leader_ttl` is left unset, instead of being set to `leaderTtlMs`. */

@@ -3,6 +3,12 @@ import { reportOf, type Violation } from './check/violation.ts';
 import { watchHangs } from './check/hang-watch.ts';
 import { Cluster } from './cluster/cluster.ts';
 import { configMistakes } from './fault/config-mistakes.ts';
+import {
+  inPlaceOfStrictMode,
+  lostStandbys,
+  withRequiredStandby,
+  withRequiredStandbyAndSpare,
+} from './fault/lost-standbys.ts';
 import { shareFault } from './fault/shared-faults.ts';
 import { primaryCrashes } from './fault/primary-crashes.ts';
 import { grayLinks } from './fault/gray-links.ts';
@@ -145,6 +151,7 @@ async function injectAndRepair(
   const pageDamage = damagedPages(cluster, new Chance(options.seed ^ 0x550c7dc3));
   const restoring = restores(cluster, new Chance(options.seed ^ 0x71374491));
   const mistakes = configMistakes(cluster, new Chance(options.seed ^ 0x4a7484aa));
+  const losingStandbys = lostStandbys(cluster, new Chance(options.seed ^ 0x5cb0a9dc));
   const siteFaults = options.sites && new SiteFaults(cluster, new Chance(options.seed ^ 0x923f82a4), options.sites);
   if (options.leaderHangsMsMax !== undefined) watchHangs(cluster, options.leaderHangsMsMax);
   changeLibrary(cluster);
@@ -168,7 +175,7 @@ async function injectAndRepair(
     siteFaults,
   ])
     faults?.end();
-  for (const faults of [gray, pageDamage, pausing, mistakes]) faults.end();
+  for (const faults of [gray, pageDamage, pausing, mistakes, losingStandbys]) faults.end();
   injector.heal();
   const healedAtMs = cluster.agenda.nowMs;
   await untilHealthy(cluster, healedAtMs + options.healingMs, events);
@@ -178,12 +185,12 @@ async function injectAndRepair(
 function optionsFor({ seed, isSoak, mutant }: RunRequest): Options {
   const chosen = isSoak === true ? soakOptionsOf(optionsOf(seed)) : optionsOf(seed);
   if (mutant !== undefined) return mutant.options?.(chosen) ?? chosen;
-  if (seed >= FIRST_SEED_WITH_INCIDENT) return withIncident(chosen);
-  if (seed >= FIRST_SEED_WITH_BAD_MACHINE) return withBadMachine(chosen);
+  if (seed >= FIRST_SEED_WITH_INCIDENT) return inPlaceOfStrictMode(withIncident(chosen));
+  if (seed >= FIRST_SEED_WITH_BAD_MACHINE) return withRequiredStandbyAndSpare(withBadMachine(chosen));
   const placed = withGrayLinks(seed >= FIRST_SEED_WITH_SITES ? withSites(chosen) : chosen);
   // One seed of nineteen has damaged WAL instead of the other faults.
   if (seed % 19 === 12) return withDefaultLease(withDamagedWal(chosen));
-  const varied = withStrictPair(withSlowArchive(withHumanErrors(placed)));
+  const varied = withRequiredStandby(withStrictPair(withSlowArchive(withHumanErrors(placed))));
   return withDefaultLease(withLostDisks(withRestarts(withUpgrades(withPauses(withRestores(varied))))));
 }
 

@@ -18,6 +18,7 @@ import { type Fencers, GuardWatch, type Program, THAW_MS } from './guard-watch.t
 import { RefusalWatch } from './refusal-watch.ts';
 import { StopCheck } from './stop-check.ts';
 import { Violation } from './violation.ts';
+import { AloneCheck } from './alone-check.ts';
 import { DamageCheck } from './damage-check.ts';
 
 /**
@@ -85,6 +86,7 @@ export class Checker implements Witness {
   readonly forcedCandidates = new Set<string>();
   private readonly memberOf: MemberOf;
   private readonly stop = new StopCheck();
+  readonly alone = new AloneCheck((text) => this.fail('I13', text));
   readonly damage = new DamageCheck((text) => this.fail('I11', text));
 
   constructor(context: CheckContext, hosts: ReadonlyMap<string, PgHost>, fencersOf: MemberOf) {
@@ -222,6 +224,7 @@ export class Checker implements Witness {
 
   acknowledged(host: PgHost, at: WalEnd, acceptedAtMs: number): void {
     this.tally.acknowledged += 1;
+    this.alone.acknowledged(host, at);
     // A standby confirms garbage before it finds that it cannot replay it. No protocol protects such a commit.
     if (!this.isGarbageConfirmed(host)) this.checkAcknowledged(host, at, acceptedAtMs);
   }

@@ -8,7 +8,7 @@ export class Violation extends Error {
   }
 }
 
-const RISKS = { 'second primary': ['I1', 'I4', 'I5'], 'lost commit': ['I2', 'I3', 'I6', 'I7', 'I11'] };
+const RISKS = { 'second primary': ['I1', 'I4', 'I5'], 'lost commit': ['I2', 'I3', 'I6', 'I7', 'I11', 'I13'] };
 
 /** The message, with the mark that blocks a release if the invariant prevents a second primary or a lost commit. */
 export function reportOf({ invariant, message }: Violation): string {

@@ -93,6 +93,7 @@ export class Cluster implements ClusterContext {
       const wasSynchronous = this.ledger.isSynchronous;
       this.checker.pause.checkTerm(change);
       this.ledger.note(change, this.agenda.nowMs);
+      this.checker.alone.note(change, this.ledger);
       if (wasSynchronous && !this.ledger.isSynchronous) this.checker.release();
       this.noteStop(change);
       this.noteTerm(before);

@@ -1,3 +1,4 @@
+import { operatorPermission } from '../../src/core/layout/alone-key.ts';
 import { encodeFailover } from '../../src/core/layout/failover-key.ts';
 import { decodeSlotRecord, encodeSlotRecord } from '../../src/core/layout/slots-key.ts';
 import type { FailoverRequest } from '../../src/core/model/cluster.ts';
@@ -105,6 +106,19 @@ export class Operator {
     if (record === undefined || record.gaps.every(({ isAccepted }) => isAccepted)) return;
     const gaps = record.gaps.map(({ name, cause, at }) => ({ name, cause, at, isAccepted: true }));
     this.write(keys.slots, encodeSlotRecord({ ...record, gaps }));
+  }
+
+  /** Does what `kornakctl continue-alone` does, with a transaction that arrives after `delayMs`. */
+  continueAlone(delayMs: number): void {
+    const { agenda, keys, store, trace } = this.cluster;
+    const leader = store.state.keys.get(keys.leader);
+    if (leader === undefined) return;
+    const syncRevision = store.state.keys.get(keys.sync)?.modRevision ?? 0;
+    const txn = operatorPermission(keys, { name: leader.value, term: leader.modRevision }, syncRevision);
+    agenda.after(delayMs, () => {
+      trace.note('OPERAT', () => `continue-alone (${leader.value})`);
+      if (store.mode === 'up') store.state.txn(txn);
+    });
   }
 
   pause(isPaused: boolean): void {

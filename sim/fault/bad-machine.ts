@@ -99,7 +99,7 @@ function drawCircumstances({ options }: Cluster, chance: Chance, given: BadMachi
   const backlogMs = chance.happens(0.35) ? chance.between(5_000, 60_000) : 0;
   const hasWork = chance.happens(0.25);
   // Strict mode would wait for a whole clone, and without standbys nothing could replace a bad primary.
-  const mayLackWal = !options.isStrict && !isPrimary && backlogMs === 0 && !hasWork;
+  const mayLackWal = !options.isStrict && options.requiresStandby !== true && !isPrimary && backlogMs === 0 && !hasWork;
   return { backlogMs, hasWork, lacksWal: mayLackWal && chance.happens(0.15) };
 }
 

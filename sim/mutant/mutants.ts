@@ -8,6 +8,7 @@ import { configUncompared, syncWrittenBlindly, timelineUnclaimed } from './trans
 import { compareOnly, deadlineFromReply, guardOff, keepAliveAlone, refusalBorne } from './lease-mutants.ts';
 import { filledAsVoter, givenUpAsVoter, givenUpUnrecorded, halfDoneStarted } from './healing-mutants.ts';
 import { acceptedByMost, ledUnlisted, grantNotKept, grantNotOnDisk, grantedFromAnswer } from './failsafe-mutants.ts';
+import { ALONE_MUTANTS } from './alone-mutants.ts';
 import { BAD_MACHINE_MUTANTS } from './bad-machine-mutants.ts';
 import { COLLATION_MUTANTS } from './collation-mutants.ts';
 import { CRASH_MUTANTS } from './crash-mutants.ts';
@@ -150,5 +151,6 @@ export const MUTANTS: readonly Mutant[] = [
   longLeaseUnheeded,
   startedWhileStopped,
   replacedDataLeads,
+  ...ALONE_MUTANTS,
   ...DAMAGE_MUTANTS,
 ];

@@ -35,6 +35,9 @@ const EXPLANATION = DECISION.extend({
   healing: z.object({ rung: text, try: count, why: text, for_ms: number }).optional(),
   health: SERVER.extend({ storage: z.union([z.array(VOLUME.partial()), text]).optional(), unfenced: number }),
   unready_slots: names.optional(),
+  commits_wait: flag
+    .optional()
+    .describe('On a primary: whether commits wait for standbys. Absent while that is not known.'),
   job: JOB.extend({ progress: optionalText, percent: optionalNumber }).optional(),
   timers: z.record(text, optionalNumber).describe('The timeouts, `lease_left_ms` and `guard_left_ms`.'),
   failsafe: z.object({ leads: flag, since_ms: number, leader: text, promised_ms: number }).partial().optional(),

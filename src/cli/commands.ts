@@ -2,6 +2,7 @@ import type { CommandDefinition } from '../ctl/command-definition.ts';
 import { acceptGapCommand } from '../ctl/commands/accept-gap/command.ts';
 import { bootstrapCommand } from '../ctl/commands/bootstrap/command.ts';
 import { connectCommand } from '../ctl/commands/connect/command.ts';
+import { continueAloneCommand } from '../ctl/commands/continue-alone/command.ts';
 import { divergenceCommand } from '../ctl/commands/divergence/command.ts';
 import { dsnCommand } from '../ctl/commands/dsn/command.ts';
 import { editConfigCommand } from '../ctl/commands/edit-config/command.ts';
@@ -69,6 +70,7 @@ export const COMMANDS: readonly CommandDefinition[] = [
   monitoringCommand,
   recoverCommand,
   failoverCommand,
+  continueAloneCommand,
   reinitCommand,
   divergenceCommand,
   acceptGapCommand,

@@ -1,7 +1,7 @@
 import type { CallApi } from '../api/client.ts';
 import type { StoredKey } from '../core/layout/decode-cluster.ts';
 import type { JsonRecord } from '../core/basics/json-record.ts';
-import type { ClusterView, FailoverRequest } from '../core/model/cluster.ts';
+import type { ClusterView, FailoverRequest, LeaderKey } from '../core/model/cluster.ts';
 import type { EtcdOptions } from '../store/etcd-options.ts';
 import type { OperationRecord } from '../core/operations/record.ts';
 import type { Operations } from './record/operations.ts';
@@ -42,6 +42,8 @@ export interface Dcs {
   writeSlotRecord(cluster: string, record: SlotRecord, revision: number): Promise<void>;
   /** Conditional like writeConfig. */
   deleteRolling(cluster: string, revision: number): Promise<void>;
+  /** Lets the leader in `seen` acknowledge commits alone, if its term and /sync are unchanged. Throws like writeConfig. */
+  permitAlone(cluster: string, leader: LeaderKey, seen: ClusterView): Promise<void>;
   /** Advances a switchover between clusters. Throws like writeConfig. */
   writeSwitch(cluster: string, write: SwitchWrite): Promise<void>;
   /** Deletes every key of the cluster if the leader is still the one in `seen`. Throws like writeConfig. */

@@ -1,3 +1,4 @@
+import { operatorPermission } from '../core/layout/alone-key.ts';
 import { compactJson } from '../core/layout/compact-json.ts';
 import { decodeCluster, type StoredKey } from '../core/layout/decode-cluster.ts';
 import { encodeFailover } from '../core/layout/failover-key.ts';
@@ -8,6 +9,7 @@ import type { EtcdStore } from '../store/etcd-store.ts';
 import { Refusal } from '../system/refusal.ts';
 import type { ClusterReading, Dcs } from './client.ts';
 import { operatorIdentity, operatorOrigin } from './operator-identity.ts';
+import { ALONE_ERRORS } from '../errors/alone.ts';
 import type { Problem } from '../errors/problem.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 import { operationsOf } from '../core/operations/record.ts';
@@ -61,6 +63,11 @@ export function etcdDcs(store: Pick<EtcdStore, keyof Store>, namespace: string, 
       const outcome = await write(keysFor(namespace, cluster).rolling, undefined, revision);
       if (outcome.kind !== 'done')
         throw writeRefusal(outcome, 'take over the rolling restart', CTL_ERRORS.rollingConflict());
+    },
+    async permitAlone(cluster, leader, { sync }) {
+      const txn = operatorPermission(keysFor(namespace, cluster), leader, sync.revision);
+      const outcome = await store.txn(txn, { budgetMs: BUDGET_MS });
+      if (outcome.kind !== 'done') throw writeRefusal(outcome, 'write the permission', ALONE_ERRORS.conflict());
     },
     async writeSwitch(cluster, change) {
       const outcome = await store.txn(switchTxn(keysFor(namespace, cluster), change), { budgetMs: BUDGET_MS });

@@ -51,6 +51,8 @@ kornak:
 bootstrap:
   dcs:
     synchronous_mode: true
+    kornak:
+      require_standby: true
     postgresql:
       use_pg_rewind: true
       use_slots: true

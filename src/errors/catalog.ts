@@ -1,5 +1,6 @@
 // Every error that a user can meet. `npm run generate` writes docs/reference/errors.md from this list.
 import { AGENT_ERRORS } from './agent.ts';
+import { ALONE_ERRORS } from './alone.ts';
 import { API_ERRORS } from './api.ts';
 import { CLUSTER_SWITCH_ERRORS } from './cluster-switch.ts';
 import { CONFIG_ERRORS } from './config.ts';
@@ -66,7 +67,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'PostgreSQL and its data directory', prefix: 'KN5', errors: POSTGRES_ERRORS },
   { title: 'etcd', prefix: 'KN6', errors: ETCD_ERRORS },
   { title: 'Leadership, failover and replication', prefix: 'KN7', errors: { ...HA_ERRORS, ...RUNTIME_ERRORS } },
-  { title: 'Bootstrap, replication and repair', prefix: 'KN8', errors: REPLICATION_ERRORS },
+  { title: 'Bootstrap, replication and repair', prefix: 'KN8', errors: { ...REPLICATION_ERRORS, ...ALONE_ERRORS } },
   { title: 'The demo', prefix: 'KN9', errors: DEMO_ERRORS },
   { title: 'The feature host', prefix: 'KN00', errors: HOST_ERRORS },
   { title: 'Long operations', prefix: 'KN00', errors: OPERATION_ERRORS },

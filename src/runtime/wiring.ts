@@ -244,6 +244,7 @@ function takeChanges(changes: readonly KeyChange[], parts: Parts, wake: (reason:
       keys.bootstrap,
       keys.restore,
       keys.sync,
+      keys.alone,
       keys.failover,
       keys.failsafe,
       keys.term,

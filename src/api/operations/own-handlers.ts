@@ -30,6 +30,7 @@ export const getExplain: Handler<'GET /kornak/explain'> = (_, { runtimeApi, situ
     ...(snapshot.problem && problemFields(snapshot.problem)),
     role: situation.role,
     state: situation.state,
+    commits_wait: commitsWait(situation),
     work: workFields(situation.observation),
     healing: healingFields(situation, nowMs),
     health: healthFields(situation, nowMs),
@@ -47,6 +48,11 @@ export const getExplain: Handler<'GET /kornak/explain'> = (_, { runtimeApi, situ
 };
 
 export const getRecentLog: Handler<'GET /kornak/recent-log'> = (_, { recentLog }) => json(200, recentLog?.() ?? []);
+
+/** Undefined unless this is a primary whose checkpointer is known to have loaded `synchronous_standby_names`. */
+function commitsWait({ sql }: Situation): boolean | undefined {
+  return sql?.kind === 'primary' && sql.sync.checkpointerAgrees ? sql.sync.names !== '' : undefined;
+}
 
 /** Lets kornakctl find the members while etcd is down. */
 function lastKnownFields({ lastView }: Situation): Explanation['last_known'] {

@@ -1,5 +1,6 @@
 // Delays the stop of a synchronous standby until its replacement has caught up, because commits would wait for that replacement.
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
+import { needsStandby } from '../../core/model/alone.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { isNeverSync } from '../../core/model/sync-tags.ts';
 import { sizeText } from '../../core/model/units.ts';
@@ -47,10 +48,8 @@ export async function awaitSpare(
 /** The standby that would delay commits. There is none if commits are delayed already, because the stop may be the repair. */
 function lateSpare(lags: readonly Lag[], stopping: readonly string[], config: DynamicConfig): Lag | undefined {
   const limit = config.maximumLagOnSyncnodeBytes > 0 ? config.maximumLagOnSyncnodeBytes : Infinity;
-  // Outside strict mode, the leader does without the other standbys.
-  const awaited = lags.filter(
-    ({ isStreaming, bytes }) => config.synchronousModeStrict || (isStreaming && bytes <= limit),
-  );
+  // A leader that needs no standby does without the others.
+  const awaited = lags.filter(({ isStreaming, bytes }) => needsStandby(config) || (isStreaming && bytes <= limit));
   const lateAmong = (standbys: readonly Lag[]): Lag | undefined =>
     standbys
       .toSorted((a, b) => a.bytes - b.bytes)

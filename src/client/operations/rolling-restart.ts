@@ -1,6 +1,7 @@
 // Restarts all members one at a time. The operation's record holds each server's start time from when the run began. A server that
 // still has that start time needs a restart, so another process can resume the run at any point.
 import { recordFromJson, textField } from '../../core/layout/fields.ts';
+import { needsStandby } from '../../core/model/alone.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { failoverPriority } from '../../core/model/tags.ts';
@@ -111,11 +112,15 @@ export function planRollingRestart(cluster: string, view: ClusterView, request: 
 }
 
 function rollingWarnings(view: ClusterView, facts: ClusterFacts): readonly string[] {
-  const { synchronousModeStrict, synchronousNodeCount = 1 } = view.config.value ?? {};
+  const { synchronousNodeCount = 1 } = view.config.value ?? {};
   if (successorsOf(facts).length === 0)
     return ['no replica can be promoted, so writes will fail while the leader restarts'];
-  const isTight = synchronousModeStrict === true && promotable(facts).length <= synchronousNodeCount;
-  return isTight ? ['strict synchronous mode has no spare standby, so commits may block while a standby restarts'] : [];
+  const isTight = needsStandby(view.config.value) && promotable(facts).length <= synchronousNodeCount;
+  return isTight
+    ? [
+        `${view.config.value?.synchronousModeStrict === true ? 'strict synchronous mode' : 'the cluster'} has no spare standby, so commits may block while a standby restarts`,
+      ]
+    : [];
 }
 
 /** The warnings for a plan: what doctor finds, what would interrupt writes, and what a switchover would lose. */

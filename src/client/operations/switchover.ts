@@ -1,6 +1,7 @@
 // Switchover and manual failover. The agents carry out the request; this module sends it and waits until the new primary accepts writes.
 import type { ApiReply } from '../../api/client.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
+import { needsStandby } from '../../core/model/alone.ts';
 import type { ClusterView, FailoverRequest, Member } from '../../core/model/cluster.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import { sizeText } from '../../core/model/units.ts';
@@ -387,15 +388,14 @@ async function probe(
     client,
   );
   if (statusOf(reply) !== 200) return statusOf(reply) === 503 ? promoting(member.name) : undefined;
-  if (isStandby || !areCommitsBlocked(view, reply)) return { kind: 'promoted', leader: member.name };
+  if (isStandby || !awaitsStandby(view, reply)) return { kind: 'promoted', leader: member.name };
   // After a failover there may be no standby left to wait for.
   if (action === 'failover') return { kind: 'promoted', leader: member.name, lacksStandby: true };
   return { kind: 'waiting', phase: 'promotion', waiting_for: `a synchronous standby of ${member.name}` };
 }
 
-function areCommitsBlocked({ config: { value } }: ClusterView, status: ApiReply): boolean {
-  if (value === undefined || value.paused || value.synchronousMode === 'off' || !value.synchronousModeStrict)
-    return false;
+function awaitsStandby({ config: { value } }: ClusterView, status: ApiReply): boolean {
+  if (value?.paused === true || !needsStandby(value)) return false;
   const senders = memberStatusFrom(documentOf(status))?.senders ?? [];
   return !senders.some(({ syncState }) => syncState === 'sync' || syncState === 'quorum');
 }

@@ -1,5 +1,6 @@
 // Which members can take the place of one that planned work stops. It does no I/O.
 import { requiredStandbys } from '../../core/explain/required-standbys.ts';
+import { needsStandby } from '../../core/model/alone.ts';
 import { isDamaged, isWorseThan } from '../../core/model/fitness.ts';
 import { allowsSite, sitePolicyOf } from '../../core/model/sites.ts';
 import { isNeverSync } from '../../core/model/sync-tags.ts';
@@ -38,7 +39,8 @@ export function downtimeWithout(name: string, facts: ClusterFacts, standbyNames 
   const leader = lockHolder(facts);
   const primaries = leader === undefined || leader.name === name ? successorsOf(facts) : [leader];
   if (primaries.length === 0) return 'it is the primary, and no replica can be promoted';
-  const { synchronousMode, synchronousModeStrict, synchronousCrossSite } = configOf(facts);
+  const config = configOf(facts);
+  const { synchronousMode, synchronousCrossSite } = config;
   const isShort = (primary: AskedMember): boolean => {
     const others = facts.members.filter((member) => member !== primary && member.name !== name);
     if (synchronousMode === 'off') {
@@ -49,7 +51,7 @@ export function downtimeWithout(name: string, facts: ClusterFacts, standbyNames 
     const policy = sitePolicyOf(synchronousCrossSite, primary.data.site);
     const isEligible = ({ data }: AskedMember): boolean =>
       !isNeverSync(data.tags) && data.kornak?.unfit === undefined && allowsSite(policy, data.site);
-    return synchronousModeStrict && !others.some(isEligible);
+    return needsStandby(config) && !others.some(isEligible);
   };
   return primaries.some(isShort) ? 'commits would wait for a synchronous standby' : undefined;
 }

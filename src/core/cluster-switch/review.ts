@@ -4,6 +4,7 @@ import type { Problem } from '../../errors/problem.ts';
 import { upstreamOf } from '../topology/upstream.ts';
 import { leaderMember } from '../layout/decode-cluster.ts';
 import { slotNameOf } from '../basics/slot-name.ts';
+import { holdingSetting, needsStandby } from '../model/alone.ts';
 import { type ClusterSwitch, SWITCH_CAPABILITY, switchOf } from '../model/cluster-switch.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { isRecord, type JsonRecord } from '../basics/json-record.ts';
@@ -86,10 +87,10 @@ function whyNotStreaming({ source, target }: Pair): Obstacle | undefined {
 function whyNotWritable(target: Side): Obstacle | undefined {
   if (isNeverLeader(leaderMember(target.view)?.data.tags))
     return ['its leader is tagged so that it cannot be promoted', 'switch over within that cluster first'];
-  const { synchronousMode, synchronousModeStrict } = settingsAsPrimary(target);
+  const config = settingsAsPrimary(target);
   const hasReplica = [...target.reports.values()].some(({ term, isStreaming }) => term === undefined && isStreaming);
-  if (synchronousMode === 'off' || !synchronousModeStrict || hasReplica) return undefined;
-  return ['it has no streaming replica, so synchronous_mode_strict would block all commits', 'start a replica there'];
+  if (!needsStandby(config) || hasReplica) return undefined;
+  return [`it has no streaming replica, so ${holdingSetting(config)} would block all commits`, 'start a replica there'];
 }
 
 export function whyNotSwitchable(pair: Pair): Problem | undefined {

@@ -1,5 +1,6 @@
 // What would happen if one site were lost now.
 import { containsName } from '../election/sync-set.ts';
+import { holdingSetting } from '../model/alone.ts';
 import type { ClusterView, Member } from '../model/cluster.ts';
 import { siteNames } from '../model/sites.ts';
 import type { DynamicConfig } from '../settings/dynamic-config.ts';
@@ -75,7 +76,7 @@ export function siteLosses(view: ClusterView, etcd: EtcdPlacement | undefined): 
       primary: primary?.name ?? null,
       accepts_writes: primary !== undefined && !isBlocked,
       may_lose_commits: hasLeader && mayLoseCommits(outside, scenario),
-      outcome: isBlocked ? `${text}, but synchronous_mode_strict blocks commits` : text,
+      outcome: isBlocked ? `${text}, but ${holdingSetting(config)} blocks commits` : text,
     };
   });
 }

@@ -1,5 +1,5 @@
 import type { AloneReason } from '../model/alone.ts';
-import type { AlonePermission } from '../model/cluster.ts';
+import type { AlonePermission, LeaderKey } from '../model/cluster.ts';
 import { compactJson } from './compact-json.ts';
 import type { Decoded } from './decoded.ts';
 import { recordFromJson, textField } from './fields.ts';
@@ -23,4 +23,22 @@ export function permitAlone(
   reason: AloneReason,
 ): { readonly kind: 'put'; readonly key: string; readonly value: string } {
   return { kind: 'put', key: keys.alone, value: compactJson({ version: 1, member, reason }) };
+}
+
+/** The transaction of `kornakctl continue-alone`. It fails if the leader has changed, or has found a standby in the meantime. */
+export function operatorPermission(
+  keys: Keys,
+  leader: Pick<LeaderKey, 'name' | 'term'>,
+  syncRevision: number,
+): {
+  readonly compares: readonly { readonly target: 'mod'; readonly key: string; readonly revision: number }[];
+  readonly success: readonly ReturnType<typeof permitAlone>[];
+} {
+  return {
+    compares: [
+      { target: 'mod', key: keys.leader, revision: leader.term },
+      { target: 'mod', key: keys.sync, revision: syncRevision },
+    ],
+    success: [permitAlone(keys, leader.name, 'operator')],
+  };
 }

@@ -5,6 +5,9 @@ import type { AlonePermission, ClusterView } from './cluster.ts';
 /** Why a permission was written. A later release may store other reasons. */
 export type AloneReason = 'first start' | 'restore' | 'recovery' | 'upgrade' | 'failover' | 'operator';
 
+/** The capability of an agent that obeys `kornak.require_standby` as the leader. */
+export const REQUIRE_STANDBY_CAPABILITY = 'require-standby';
+
 type StandbySettings = Pick<DynamicConfig, 'synchronousMode' | 'synchronousModeStrict' | 'requireStandby'>;
 type AloneView = Pick<ClusterView, 'alone' | 'term' | 'leader' | 'sync'>;
 
@@ -28,4 +31,22 @@ export function needsStandby(config: StandbySettings | undefined): boolean {
 /** Whether commits wait on the current primary while it has no synchronous standby. Strict mode ignores the permission. */
 export function holdsCommits(config: StandbySettings | undefined, view: AloneView | undefined): boolean {
   return needsStandby(config) && (config?.synchronousModeStrict === true || alonePermission(view) === undefined);
+}
+
+/** The same, seen from outside. Patroni and older releases ignore `kornak.require_standby`. */
+export function leaderHoldsCommits(view: ClusterView | undefined): boolean {
+  const config = view?.config.value;
+  return holdsCommits(config, view) && (config?.synchronousModeStrict === true || leaderKnowsSetting(view));
+}
+
+export function leaderKnowsSetting(view: ClusterView | undefined): boolean {
+  const leader = view?.members.find(({ name }) => name === view.leader?.name);
+  return leader?.data.kornak?.can.includes(REQUIRE_STANDBY_CAPABILITY) === true;
+}
+
+/** The setting that makes commits wait without a standby, for messages. */
+export function holdingSetting(config: StandbySettings | undefined): string {
+  return config?.requireStandby === true && !config.synchronousModeStrict
+    ? 'kornak.require_standby'
+    : 'synchronous_mode_strict';
 }

@@ -1,3 +1,4 @@
+import type { AloneReason } from './alone.ts';
 import type { CallbackCall } from './callback.ts';
 import type { ClusterEvent } from './event.ts';
 import type {
@@ -37,6 +38,8 @@ export interface TakeOver {
   readonly votes: readonly Vote[];
   /** Written to /sync in the same transaction; undefined leaves /sync unchanged. */
   readonly sync: SyncState | undefined;
+  /** Writes the permission to acknowledge commits alone, or deletes it (`ends`). Undefined leaves that key unchanged. */
+  readonly alone?: AloneReason | 'ends' | undefined;
   /** The timeline number claimed for this term. It is higher than any used or claimed before. */
   readonly timeline: number;
   /** The lease to request. The term record stores it together with what etcd granted. */
@@ -160,6 +163,8 @@ export type Step =
       readonly leader?: string;
       readonly term: number;
       readonly value: SyncState;
+      /** Also deletes the permission to acknowledge commits alone. */
+      readonly endsAlone?: true;
       readonly revision: number;
     }
   | { readonly kind: 'deleteSync'; readonly term: number; readonly revision: number }

@@ -13,7 +13,7 @@ export type LeaderAction = 'switchover' | 'failover';
 
 export type LeaderChangeStage =
   | { readonly kind: 'waiting'; readonly phase: string; readonly waiting_for: string }
-  /** `lacksStandby`: in strict synchronous mode, its commits block until a standby connects. */
+  /** `lacksStandby`: until a standby connects, its commits block in strict mode, and otherwise have one copy. */
   | { readonly kind: 'promoted'; readonly leader: string; readonly lacksStandby?: true }
   | { readonly kind: 'dropped' };
 

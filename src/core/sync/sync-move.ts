@@ -1,3 +1,4 @@
+import type { Problem } from '../../errors/problem.ts';
 import type { Keyed, SyncState } from '../model/cluster.ts';
 import type { PrimaryStatus } from '../model/local-postgres.ts';
 import type { LagWatch, SyncMark } from '../model/memory/sync.ts';
@@ -11,6 +12,7 @@ export interface SyncInput {
   readonly sync: Keyed<SyncState>;
   readonly primary: PrimaryStatus;
   readonly mode: SynchronousMode;
+  /** Commits wait even if no standby is available: see `holdsCommits`. */
   readonly strict: boolean;
   /** `synchronous_node_count`. */
   readonly count: number;
@@ -49,12 +51,16 @@ export interface SyncInput {
 export interface SyncMove {
   readonly why: string;
   readonly writeSync?: SyncState;
+  /** The write of /sync also deletes the permission to acknowledge commits alone. */
+  readonly endsAlone?: true;
   readonly deleteSync?: true;
   /** Text for `synchronous_standby_names`; null: none. */
   readonly setNames?: string | null;
   readonly mark?: SyncMark | null;
   /** Strict mode has no standby. Commits are blocked, and nothing changes until a standby returns. */
   readonly holds?: true;
+  /** The catalog entry that `why` describes. */
+  readonly problem?: Problem;
   /** A server process has not loaded the setting yet, and nothing changes until it has. */
   readonly isUnread?: true;
 }

@@ -1,4 +1,5 @@
 // Whether a member would find a synchronous standby if it were the primary.
+import { needsStandby } from '../model/alone.ts';
 import type { ClusterView, Member } from '../model/cluster.ts';
 import type { JsonRecord } from '../basics/json-record.ts';
 import { allowsSite, sitePolicyOf } from '../model/sites.ts';
@@ -21,7 +22,7 @@ export function lacksStandby(primary: Node, nodes: readonly Node[], config: Dyna
 }
 
 export function blocksCommits(primary: Node, nodes: readonly Node[], config: DynamicConfig | undefined): boolean {
-  return config?.synchronousModeStrict === true && lacksStandby(primary, nodes, config);
+  return needsStandby(config) && lacksStandby(primary, nodes, config);
 }
 
 export function runningMembers({ members }: ClusterView): readonly Member[] {

@@ -59,7 +59,7 @@ export const PROBE_ERRORS = {
   commitWaits: defineError({
     code: 'KN0599',
     message: 'a commit was not confirmed by a synchronous standby: {detail}',
-    hint: 'run "kornakctl list", and start or repair a replica; with synchronous_mode_strict, commits wait until one streams',
+    hint: 'run "kornakctl list", and start or repair a replica; with kornak.require_standby or synchronous_mode_strict, commits wait until one streams',
   }),
   commitFailed: defineError({
     code: 'KN0589',

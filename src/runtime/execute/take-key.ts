@@ -3,6 +3,7 @@
 import type { TermRecord } from '../../core/model/cluster.ts';
 import type { TakeOver } from '../../core/model/plan.ts';
 import { known } from '../../core/model/seen.ts';
+import { permitAlone } from '../../core/layout/alone-key.ts';
 import { encodeFailover } from '../../core/layout/failover-key.ts';
 import { encodeTerm } from '../../core/layout/own-keys.ts';
 import { encodeSync } from '../../core/layout/sync-key.ts';
@@ -101,6 +102,8 @@ function writesOf(takeOver: TakeOver, { leaseId, ttlMs }: Granted, context: Step
     { kind: 'put', key: keys.term, value: encodeTerm(termRecord(takeOver, self.name, ttlMs)) },
   ];
   if (takeOver.sync !== undefined) writes.push({ kind: 'put', key: keys.sync, value: encodeSync(takeOver.sync) });
+  if (takeOver.alone === 'ends') writes.push({ kind: 'delete', key: keys.alone });
+  else if (takeOver.alone !== undefined) writes.push(permitAlone(keys, self.name, takeOver.alone));
   if (takeOver.goesOn !== true && fulfillsRequest(context))
     writes.push({ kind: 'put', key: keys.failover, value: encodeFailover(undefined) });
   writes.push({ kind: 'delete', key: keys.vote(self.name) });

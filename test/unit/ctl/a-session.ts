@@ -186,6 +186,7 @@ export function aSession(scenario: Scenario): FakeSession {
       operations: () => rig.process('laptop').operations,
       writeSwitch: () => Promise.resolve(),
       deleteRolling: () => Promise.resolve(),
+      permitAlone: () => Promise.resolve(),
       remove(cluster) {
         removed.push(cluster);
         return Promise.resolve();

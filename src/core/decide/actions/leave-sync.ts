@@ -1,3 +1,4 @@
+import { needsStandby } from '../../model/alone.ts';
 import type { Member } from '../../model/cluster.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { Step } from '../../model/plan.ts';
@@ -24,11 +25,11 @@ function isLeaderOverdue(ctx: Context, { syncWatch }: Pick<Memory, 'syncWatch'>)
   return ctx.nowMs - (syncWatch.leaving?.sinceMs ?? ctx.nowMs) > LIMITS.leaveSyncLoops * ctx.config.loopWaitMs;
 }
 
-/** In strict mode the leader keeps its last synchronous standby, so waiting to be replaced would be pointless. */
+/** A leader that needs a standby keeps its last synchronous standby, so waiting to be replaced would be pointless. */
 function isIrreplaceable({ config, view, leader, me }: Context): boolean {
   const canReplace = ({ name, data }: Member): boolean =>
     name !== me && name !== leader?.name && data.state === 'running' && !isNeverSync(data.tags);
-  return config.synchronousModeStrict && view?.members.some(canReplace) === false;
+  return needsStandby(config) && view?.members.some(canReplace) === false;
 }
 
 /** No other replica streams, but one is about to, as when the replicas are restarted one after another. */

@@ -1,5 +1,6 @@
 // The settings that a step gives to PostgreSQL, including `synchronous_standby_names`.
 import { syncSetOf } from '../../election/sync-set.ts';
+import { alonePermission, holdsCommits } from '../../model/alone.ts';
 import type { ServerSettings } from '../../model/job.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { SynchronousMode } from '../../settings/dynamic-config.ts';
@@ -32,8 +33,13 @@ export function leaderSettings({ paused, config }: Context): Pick<ServerSettings
 }
 
 /** The options that determine the form of synchronous_standby_names. */
-export function syncManner({ config }: Context): { readonly mode: SynchronousMode; readonly strict: boolean } {
-  return { mode: config.synchronousMode, strict: config.synchronousModeStrict };
+export function syncManner({ config, view, me }: Context): {
+  readonly mode: SynchronousMode;
+  readonly strict: boolean;
+} {
+  // A candidate must not prepare its promotion with the permission of the leader that it replaces.
+  const ownView = alonePermission(view)?.member === me ? view : undefined;
+  return { mode: config.synchronousMode, strict: holdsCommits(config, ownView) };
 }
 
 /** What to remember when settings are applied to the server. */
@@ -72,5 +78,8 @@ export function syncNamesOfTerm(ctx: Context): string | undefined {
   const { view, mem, config } = ctx;
   if (view?.sync.value.leader === ctx.me) return namesToRestartWith(view.sync.value, mem.syncNamesSet, syncManner(ctx));
   // /sync was deleted, or etcd was restored from a snapshot. That is no reason to stop waiting for the standbys.
-  return config.synchronousMode === 'off' || mem.syncNamesSeen === '' ? undefined : mem.syncNamesSeen;
+  if (config.synchronousMode === 'off') return undefined;
+  if ((mem.syncNamesSeen ?? '') !== '') return mem.syncNamesSeen;
+  // I13: a missing /sync is no permission to acknowledge commits alone.
+  return config.requireStandby ? namesOfNewTerm([], 0, syncManner(ctx)) : undefined;
 }

@@ -1,5 +1,6 @@
 import { bytesBehind } from '../../election/remembered.ts';
 import { containsName, syncSetOf } from '../../election/sync-set.ts';
+import { alonePermission } from '../../model/alone.ts';
 import type { ClusterView, Vote, SyncState } from '../../model/cluster.ts';
 import { positionToText } from '../../model/lsn.ts';
 import type { TakeOver } from '../../model/plan.ts';
@@ -25,6 +26,26 @@ function syncOfNewTerm(view: ClusterView, me: string): SyncState | undefined {
   return { leader: me, voters, quorum: view.sync.value.quorum };
 }
 
+/**
+ * I13: a permission to acknowledge commits alone passes only to the next term of the same member, and only if that member has had no
+ * synchronous standby since.
+ */
+function inheritedPermission(view: ClusterView, me: string): TakeOver['alone'] {
+  if (view.alone === undefined) return undefined;
+  return alonePermission(view)?.member === me && view.sync.value.voters.length === 0 ? undefined : 'ends';
+}
+
+/** The first takeover of a cluster. Its standbys do not exist yet, so the primary may acknowledge commits alone. */
+export function firstTakeOver(ctx: Context, view: ClusterView, timeline: number): TakeOver {
+  return { ...takeOverOf(ctx, view), timeline, ...(ctx.config.requireStandby && { alone: 'first start' }) };
+}
+
+/** An operator who forces a failover wants a primary that accepts writes, even if no standby is left. */
+function isForcedFailover(ctx: Context, view: ClusterView): boolean {
+  const request = view.failover.value;
+  return request?.candidate === ctx.me && request.leader === undefined && willPromote(ctx);
+}
+
 /** A term in a standby cluster reserves no timeline, because it ends before any member is promoted (rule C25). */
 function willPromote({ config, mayWrite }: Context): boolean {
   return config.standbyCluster === undefined || mayWrite;
@@ -36,6 +57,7 @@ export function takeOverAgain(ctx: Context, view: ClusterView): TakeOver {
   return {
     ...takeOverOf(ctx, view),
     sync: undefined,
+    alone: undefined,
     timeline,
     from: view.term.value?.from,
     wal: evidenceCarriedOver(view),
@@ -63,6 +85,7 @@ export function takeOverOf(ctx: Context, view: ClusterView, counted: readonly Vo
     // I2: a member whose vote was withdrawn may have confirmed more commits since, so the takeover must fail.
     votes: counted,
     sync: syncOfNewTerm(view, ctx.me),
+    alone: inheritedPermission(view, ctx.me),
     timeline: willPromote(ctx) ? nextTimeline(ctx, view) : (view.term.value?.timeline ?? 0),
     leaderTtlMs: wantedLeaseMs(ctx),
     from: ctx.standby === undefined ? undefined : positionOf(ctx.standby),
@@ -74,12 +97,22 @@ export function takeOverOf(ctx: Context, view: ClusterView, counted: readonly Vo
   };
 }
 
+/** What the event of a takeover says about the permission that it writes. */
+export function aloneNote({ config }: Context, { alone }: TakeOver): string {
+  const isPermitted = alone !== undefined && alone !== 'ends' && !config.synchronousModeStrict;
+  return isPermitted ? '; commits have one copy until a standby streams' : '';
+}
+
 export function acquireAsWinner(
   ctx: Context,
   it: Vacant,
   { counted, why }: { readonly counted: readonly Vote[]; readonly why: string },
 ): Ruling {
-  const takeOver = { ...takeOverOf(ctx, it.view, counted), revokes: it.suspicion?.term };
+  const takeOver: TakeOver = {
+    ...takeOverOf(ctx, it.view, counted),
+    revokes: it.suspicion?.term,
+    ...(ctx.config.requireStandby && isForcedFailover(ctx, it.view) && { alone: 'failover' }),
+  };
   const from = it.suspicion === undefined ? '' : ` from ${it.suspicion.leader}`;
   const behind = bytesBehind(it.view, positionOf(it.standby));
   const loss = behind > 0n ? `; ${sizeText(behind)} behind the leader's last known position` : '';
@@ -90,7 +123,7 @@ export function acquireAsWinner(
     events: [
       {
         kind: 'leader.acquired',
-        text: `${ctx.me} is acquiring the leader lock${from}: ${why}${loss}`,
+        text: `${ctx.me} is acquiring the leader lock${from}: ${why}${loss}${aloneNote(ctx, takeOver)}`,
         evidence: {
           previous: formerLeader(ctx, it) ?? null,
           manner: it.suspicion === undefined ? (ctx.obs.vacancy?.manner ?? null) : 'revoked',

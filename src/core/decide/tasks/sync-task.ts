@@ -1,6 +1,7 @@
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { slotNameOf } from '../../basics/slot-name.ts';
 import { containsName } from '../../election/sync-set.ts';
+import { holdsCommits } from '../../model/alone.ts';
 import type { Member, SyncState } from '../../model/cluster.ts';
 import { drawbackOf } from '../../model/fitness.ts';
 import type { Memory } from '../../model/memory.ts';
@@ -28,6 +29,7 @@ import {
   runningOthers,
 } from '../questions/members/sync-standbys.ts';
 import { withLoadersLast } from '../questions/slots/copy-turn.ts';
+import { expectsStandby, withRequiredStandby } from './required-standby.ts';
 import { awaitReconnection } from './reconnecting.ts';
 import type { Task, Leading } from './task.ts';
 import { noteUnread, unreadEvents } from './unread-settings.ts';
@@ -96,7 +98,7 @@ function inputOf(leadership: Leading, stalls: Stalls): SyncInput {
     sync: ctx.view?.sync ?? { value: { leader: undefined, voters: [], quorum: 0 }, revision: 0 },
     primary,
     mode: ctx.config.synchronousMode,
-    strict: ctx.config.synchronousModeStrict,
+    strict: holdsCommits(ctx.config, ctx.view),
     count: ctx.config.synchronousNodeCount,
     maximumLagBytes: ctx.config.maximumLagOnSyncnodeBytes,
     sitePolicy,
@@ -161,7 +163,9 @@ function replacementEvents({ ctx, primary }: Leading, { laggards, replacedMs }: 
 function stepsOf({ ctx, held }: Leading, move: SyncMove): Step[] {
   const steps: Step[] = [];
   const revision = ctx.view?.sync.revision ?? 0;
-  if (move.writeSync !== undefined) steps.push({ kind: 'writeSync', term: held.term, value: move.writeSync, revision });
+  const { writeSync: value, endsAlone } = move;
+  if (value !== undefined)
+    steps.push({ kind: 'writeSync', term: held.term, value, revision, ...(endsAlone && { endsAlone }) });
   if (move.deleteSync === true) steps.push({ kind: 'deleteSync', term: held.term, revision });
   if (move.setNames !== undefined)
     steps.push({ kind: 'applySettings', settings: settingsWith(ctx, move.setNames ?? undefined) });
@@ -182,7 +186,11 @@ function eventsOf(ctx: Context, move: SyncMove): readonly EventDraft[] {
   if (move.writeSync !== undefined) events.push(changeEvent(move.writeSync, move.why));
   if (move.deleteSync === true) events.push({ kind: 'sync.changed', text: move.why, evidence: { voters: null } });
   if (move.holds === true && !ctx.mem.syncWatch.strictHeld)
-    events.push({ kind: 'sync.blocked', text: `${move.why}; commits are blocked` });
+    events.push({
+      kind: 'sync.blocked',
+      text: move.problem?.message ?? `${move.why}; commits are blocked`,
+      ...(move.problem && { problem: move.problem }),
+    });
   return events;
 }
 
@@ -236,7 +244,7 @@ export function syncTask(leadership: Leading): Task | undefined {
   const syncStalls = stallsNow(leadership);
   const input = withLoadersLast(ctx, inputOf(leadership, syncStalls));
   const lagWatch = lagNow(leadership, input);
-  const move = planSync({ ...input, laggards: lagWatch.laggards });
+  const move = withRequiredStandby(leadership, input, planSync({ ...input, laggards: lagWatch.laggards }));
   if (move === undefined && isQuiet(ctx.mem, syncStalls, lagWatch)) return undefined;
   const steps = move === undefined ? [] : stepsOf(leadership, move);
   const unread = noteUnread(move, ctx.mem, ctx.nowMs);
@@ -255,6 +263,7 @@ export function syncTask(leadership: Leading): Task | undefined {
       ...(move === undefined ? [] : eventsOf(ctx, move)),
       ...unreadEvents(unread, ctx.mem),
     ],
-    soon: steps.length > 0 || isMeasuring(lagWatch) || (move !== undefined && move.holds !== true),
+    soon:
+      steps.length > 0 || isMeasuring(lagWatch) || (move !== undefined && (move.holds !== true || expectsStandby(ctx))),
   };
 }

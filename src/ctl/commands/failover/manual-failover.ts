@@ -67,7 +67,7 @@ export async function manualFailover(
       runLeaderChange(plan, session, { ...run, ...preparationIn(terminal), prepares: options.prepare, onFallback }),
     );
     print(outcomeText(plan, outcome));
-    for (const warning of warningsAfter(outcome)) terminal.talk(warningText(warning));
+    for (const warning of warningsAfter(plan, outcome)) terminal.talk(warningText(warning));
   } catch (error) {
     if (error instanceof LeaderNotChanged) return reportFailure(plan, error, session);
     throw withWayPastPreparation(error);
@@ -87,13 +87,14 @@ function withWayPastPreparation(error: unknown): unknown {
   return new Refusal({ ...error.problem, hint });
 }
 
-function warningsAfter(outcome: LeaderChangeOutcome): readonly Warning[] {
+function warningsAfter({ view }: LeaderChangePlan, outcome: LeaderChangeOutcome): readonly Warning[] {
   const { warnings = [] } = outcome;
   if (outcome.kind !== 'promoted' || !outcome.lacksStandby) return warnings;
-  return [
-    ...warnings,
-    { message: `synchronous_mode_strict blocks commits until a standby connects to ${outcome.leader}` },
-  ];
+  const message =
+    view.config.value?.synchronousModeStrict === true
+      ? `synchronous_mode_strict blocks commits until a standby connects to ${outcome.leader}`
+      : `commits have one copy until a standby streams from ${outcome.leader}`;
+  return [...warnings, { message }];
 }
 
 /** A dry run sends no request, so it says what the member would answer. */

@@ -1,6 +1,7 @@
 // The cluster has exactly one primary.
 import { isRunningPrimary } from '../../../client/members/roles.ts';
 import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
+import { holdsCommits } from '../../../core/model/alone.ts';
 import { isDemotedForSwitch } from '../../../core/model/cluster-switch.ts';
 import { assessed, type Conditions, listText, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
 import { agentUnit, ctl, sentence, startUnit } from '../fixes.ts';
@@ -186,7 +187,7 @@ function commitsWithoutAgent({ view, members, history }: Snapshot): boolean {
     ({ name, status }) =>
       status?.replicationState === 'streaming' && voters.some((voter) => voter.toLowerCase() === name.toLowerCase()),
   );
-  return standbys.length >= Math.max(voters.length - quorum, config?.synchronousModeStrict === true ? 1 : 0);
+  return standbys.length >= Math.max(voters.length - quorum, holdsCommits(config, view) ? 1 : 0);
 }
 
 /** A cluster that is being created has no primary yet. */

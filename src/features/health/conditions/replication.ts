@@ -1,5 +1,6 @@
 // Every replica streams, keeps up, and protects commits as configured.
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
+import { holdingSetting, leaderHoldsCommits } from '../../../core/model/alone.ts';
 import { concernText } from '../../../core/model/fitness.ts';
 import { flagOf } from '../../../core/model/tags.ts';
 import { durationText, sizeText } from '../../../core/model/units.ts';
@@ -48,7 +49,7 @@ export const REPLICATION_CONDITIONS = {
     heldWith: 'sync_degraded',
     detect: wholeCluster((snapshot) => {
       const isCloning = topologyOf(snapshot).members.some(({ state }) => isBeingCreated(state));
-      const found = isStrict(snapshot) ? [] : lostStandbys(1, snapshot);
+      const found = isHeld(snapshot) ? [] : lostStandbys(1, snapshot);
       return isCloning && found?.length !== 0 ? undefined : found;
     }),
   },
@@ -89,8 +90,8 @@ export function replicaFailures(snapshot: Snapshot): readonly string[] {
 }
 
 /** Whether commits wait even if there is no standby. */
-function isStrict({ view }: Snapshot): boolean {
-  if (view?.config.value?.synchronousModeStrict !== true) return false;
+function isHeld({ view }: Snapshot): boolean {
+  if (view === undefined || !leaderHoldsCommits(view)) return false;
   return !['off', 'local'].includes(leaderMember(view)?.data.kornak?.synchronousCommit ?? 'on');
 }
 
@@ -123,15 +124,35 @@ function fewerStandbysThan(limit: number, snapshot: Snapshot): Symptoms {
       topic: 'synchronous standbys',
       causes: [`reloads_ignored/${leader}`, ...replicaFailures(snapshot)],
       summary: `${leader} has ${count} of ${wanted} synchronous standbys${count === 0 ? `; ${effectOfNone(snapshot)}` : ''}`,
-      evidence: [`synchronous_node_count is ${wanted}, and synchronous_mode_strict is ${synchronousModeStrict}`],
+      evidence: [
+        `synchronous_node_count is ${wanted}, and ${holdingSetting(config)} is ${synchronousModeStrict || config.requireStandby}`,
+      ],
       fix: 'Start or repair the replicas, and check that they are not tagged nosync. If the cluster has too few, lower synchronous_node_count.',
       commands: [ctl('list', snapshot.cluster)],
+      ...(count === 0 && mayContinueAlone(snapshot) && continueAloneFix(snapshot)),
     },
   ];
 }
 
+function mayContinueAlone(snapshot: Snapshot): boolean {
+  return isHeld(snapshot) && snapshot.view?.config.value?.synchronousModeStrict === false;
+}
+
+/** The connection of a standby whose host has died looks alive until `wal_sender_timeout`. */
+function areReplicasGone(snapshot: Snapshot): boolean {
+  return snapshot.members.every(({ name, status }) => name === leaderOf(snapshot) || status?.state !== 'running');
+}
+
+function continueAloneFix({ cluster }: Snapshot): Fix {
+  return {
+    fix: 'Start or repair a replica, and commits resume by themselves. Do not cancel the waiting sessions. If that takes too long, this command lets the primary go on alone until a standby is back. Commits then have one copy.',
+    commands: [ctl('continue-alone', cluster)],
+  };
+}
+
 function effectOfNone(snapshot: Snapshot): string {
-  if (isStrict(snapshot)) return 'commits are blocked';
+  if (mayContinueAlone(snapshot)) return 'commits are blocked, because each must reach a standby';
+  if (isHeld(snapshot)) return 'commits are blocked';
   return concernText(snapshot.view && leaderMember(snapshot.view)?.data, 'reload') === undefined
     ? 'commits are stored only on the primary'
     : 'commits may hang, because PostgreSQL ignores every reload';
@@ -139,7 +160,7 @@ function effectOfNone(snapshot: Snapshot): string {
 
 /** Only the primary sees its sessions. It keeps the other members from resolving the alert. */
 function commitsBlocked(snapshot: Snapshot): Symptoms {
-  const withoutStandby = isStrict(snapshot) ? fewerStandbysThan(1, snapshot) : [];
+  const withoutStandby = isHeld(snapshot) ? fewerStandbysThan(1, snapshot) : [];
   if (withoutStandby?.[0] !== undefined) return withoutStandby;
   const servers = snapshot.members.flatMap(({ facts }) => (facts?.workload ? [{ ...facts, ...facts.workload }] : []));
   const found = servers.flatMap(({ member, postgres, ...workload }): readonly Symptom[] => {
@@ -155,6 +176,7 @@ function commitsBlocked(snapshot: Snapshot): Symptoms {
         ),
         fix: 'Check the disk, replay and network of the synchronous standby, and that synchronous_standby_names names a running one. Do not cancel the waiting sessions: their changes would become visible without a second copy.',
         commands: [ctl('stats', 'replication', snapshot.cluster)],
+        ...(mayContinueAlone(snapshot) && areReplicasGone(snapshot) && continueAloneFix(snapshot)),
       },
     ];
   });

@@ -1,4 +1,5 @@
 import { KEEPS_BACKUPS_CAPABILITY } from '../../../config-change/kept-backups.ts';
+import { REQUIRE_STANDBY_CAPABILITY } from '../../../model/alone.ts';
 import { SWITCH_CAPABILITY } from '../../../model/cluster-switch.ts';
 import type { KornakCapabilities, MemberData, MemberState } from '../../../model/cluster.ts';
 import { STOPS_WORKERS_CAPABILITY } from '../../../model/collation-gate.ts';
@@ -47,6 +48,7 @@ const CAPABILITIES = {
     SUCCESSOR_CHECK_CAPABILITY,
     PREPARATION_CAPABILITY,
     KEEPS_BACKUPS_CAPABILITY,
+    REQUIRE_STANDBY_CAPABILITY,
   ],
 } as const;
 

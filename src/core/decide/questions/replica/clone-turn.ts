@@ -1,6 +1,7 @@
 // A running standby is a good copy even if it cannot stream, and the primary may be at fault. So while no standby streams, they
 // are cloned one at a time. A member asks for its turn by publishing the repair stage `clone`, as every release does during a clone.
 import { containsName, syncSetOf } from '../../../election/sync-set.ts';
+import { holdsCommits } from '../../../model/alone.ts';
 import type { Member } from '../../../model/cluster.ts';
 import { lacksSpace, type Reclone } from '../../../model/healing.ts';
 import type { CloneTurn } from '../../../model/memory/repair.ts';
@@ -53,12 +54,12 @@ function mayBeLastCopy({ mem }: Context, cause: Reclone['cause'], others: readon
 }
 
 /**
- * The members whose clones this one must not wait for. In strict mode every commit is waiting for this member, and the clone of a
+ * The members whose clones this one must not wait for. If the primary holds commits, they are all waiting for this member, and the clone of a
  * `nosync` member would not end that. A member that leaves /sync also publishes that tag for a moment, so the tag must last.
  */
 function noteNosync(ctx: Context, cause: Reclone['cause'], others: readonly Member[]): CloneTurn['nosync'] {
   const { config, obs, view, mem, nowMs } = ctx;
-  const isNeeded = config.synchronousMode !== 'off' && config.synchronousModeStrict && !isNeverSync(obs.self.tags);
+  const isNeeded = holdsCommits(config, view) && !isNeverSync(obs.self.tags);
   if (cause !== 'walRemoved' || !isNeeded || view === undefined) return [];
   return others
     .filter(({ name, data }) => isNeverSync(data.tags) && !containsName(syncSetOf(view), name))

@@ -8,7 +8,7 @@ import { healing } from '../../actions/healing.ts';
 import { leaveSyncForRepair } from '../../actions/leave-sync.ts';
 import { releaseStep } from '../../actions/release.ts';
 import { settingsGiven, settingsWith } from '../../actions/settings.ts';
-import { takeOverOf } from '../../actions/take-over.ts';
+import { aloneNote, firstTakeOver } from '../../actions/take-over.ts';
 import { disposalOf, keepForOperator, setAsideStep } from '../../actions/unrewindable.ts';
 import { missingConfigWrite } from '../../actions/write-config.ts';
 import { type Context, isLeaderSource, isTagged } from '../../context/context.ts';
@@ -27,12 +27,13 @@ function isMine(ctx: Context): boolean {
 
 /** A cluster restored from a backup may be on a later timeline. No other member has that timeline. */
 function firstLock(ctx: Context, view: ClusterView, timeline: number): Ruling {
-  const takeOver = { ...takeOverOf(ctx, view), timeline };
+  const takeOver = firstTakeOver(ctx, view, timeline);
+  const text = `${ctx.me} initialized a new cluster and is acquiring the leader lock${aloneNote(ctx, takeOver)}`;
   return {
     why: 'initialized a new cluster; acquiring the leader lock',
     level: 'DEBUG',
     steps: [{ kind: 'takeKey', takeOver }],
-    events: [{ kind: 'leader.acquired', text: `${ctx.me} initialized a new cluster and is acquiring the leader lock` }],
+    events: [{ kind: 'leader.acquired', text }],
     wakeInMs: LIMITS.paceMs,
   };
 }

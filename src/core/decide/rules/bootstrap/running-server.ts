@@ -3,7 +3,7 @@
 import type { Problem } from '../../../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
-import { takeOverOf } from '../../actions/take-over.ts';
+import { aloneNote, firstTakeOver } from '../../actions/take-over.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import { asError, type Ruling, withHint } from '../../context/ruling.ts';
@@ -62,13 +62,13 @@ export function takeOverPrimary(ctx: Context): Ruling | undefined {
   const { view, primary, config } = ctx;
   if (!isUnmanaged(ctx) || view === undefined || primary === undefined) return undefined;
   if (!isBlank(view) || config.standbyCluster !== undefined) return undefined;
+  const takeOver = firstTakeOver(ctx, view, primary.timeline);
+  const text = `${ctx.me} is taking over the running primary and acquiring the leader lock${aloneNote(ctx, takeOver)}`;
   return {
     why: 'found a running primary and no cluster in etcd; acquiring the first leader lock',
     level: 'DEBUG',
-    steps: [{ kind: 'takeKey', takeOver: { ...takeOverOf(ctx, view), timeline: primary.timeline } }],
-    events: [
-      { kind: 'leader.acquired', text: `${ctx.me} is taking over the running primary and acquiring the leader lock` },
-    ],
+    steps: [{ kind: 'takeKey', takeOver }],
+    events: [{ kind: 'leader.acquired', text }],
     wakeInMs: LIMITS.paceMs,
   };
 }

@@ -2,6 +2,7 @@
 // its lease (see `rejectedAgent`), so its commits must not wait for a standby that is gone. Without SQL, the member
 // keys show who streams, and nothing can prove that a standby has every commit. So /sync only shrinks.
 import { containsName } from '../../../election/sync-set.ts';
+import { holdsCommits } from '../../../model/alone.ts';
 import type { MemberData } from '../../../model/cluster.ts';
 import { namesOfNewTerm } from '../../../sync/first-names.ts';
 import { parseSyncNames } from '../../../sync/sync-names.ts';
@@ -50,7 +51,7 @@ function streamingSpares(ctx: Context): readonly string[] {
     .filter(
       ({ name, data }) => reportsStreamOrReceiver(data) && (whomToFollow(ctx.topology, name) ?? ctx.me) === ctx.me,
     )
-    .filter(({ name, data }) => ctx.config.synchronousModeStrict || hasCaughtUp(ctx, name, data))
+    .filter(({ name, data }) => holdsCommits(ctx.config, ctx.view) || hasCaughtUp(ctx, name, data))
     .map(({ name }) => name);
 }
 
@@ -73,7 +74,7 @@ export function replaceVoters(ctx: Context): Ruling | undefined {
   if (view === undefined || held === undefined || config.synchronousMode === 'off') return undefined;
   if (nowMs - (mem.votersMissedMs ?? nowMs) <= config.healthTimeoutMs) return undefined;
   const spares = streamingSpares(ctx);
-  if (config.synchronousModeStrict && spares.length === 0) return undefined;
+  if (holdsCommits(config, view) && spares.length === 0) return undefined;
   const waiting = spares.length === 0 ? awaitReplay(ctx) : undefined;
   if (waiting !== undefined) return waiting;
   if (view.sync.value.voters.length === 0 && !ctx.obs.unsettled.has('sync')) return waitFor(ctx, spares);

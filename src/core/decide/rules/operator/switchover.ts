@@ -193,7 +193,16 @@ export function listSuccessors(ctx: Context): Ruling | undefined {
   const { steps, memory } = configureFor(ctx, listed);
   return {
     why: `switchover: listing the members that can take over (${voters.join(', ')}) in /sync`,
-    steps: [...steps, { kind: 'writeSync', term: it.held.term, value: listed, revision }],
+    steps: [
+      ...steps,
+      {
+        kind: 'writeSync',
+        term: it.held.term,
+        value: listed,
+        revision,
+        ...(view.alone && voters.length > 0 && { endsAlone: true }),
+      },
+    ],
     memory,
     wakeInMs: LIMITS.paceMs,
   };

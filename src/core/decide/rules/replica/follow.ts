@@ -1,6 +1,7 @@
 // Decides what a running standby does while another member has the leader lock: withdraw its vote, choose its upstream,
 // reconnect, and keep its settings and slots current.
 import { containsName } from '../../../election/sync-set.ts';
+import { holdsCommits } from '../../../model/alone.ts';
 import type { FollowTarget } from '../../../model/job.ts';
 import type { StandbyStatus } from '../../../model/local-postgres.ts';
 import type { Memory } from '../../../model/memory.ts';
@@ -41,7 +42,7 @@ function awaitingPromotion(ctx: Context): Following | undefined {
 function isFirstStandby({ view, config, me }: Context, standby: StandbyStatus): boolean {
   const from = view?.term.value?.from;
   if (view?.sync.value.leader === undefined || from === undefined) return false;
-  if (!config.synchronousModeStrict && !containsName(view.sync.value.voters, me)) return false;
+  if (!holdsCommits(config, view) && !containsName(view.sync.value.voters, me)) return false;
   return standby.replayedAll && standby.timeline === from.timeline && standby.receivedLsn <= from.lsn;
 }
 

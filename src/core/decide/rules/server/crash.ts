@@ -19,6 +19,7 @@ import {
 } from '../../questions/leader/crash-choice.ts';
 import { runningOthers } from '../../questions/members/sync-standbys.ts';
 import { leaderLine } from '../../questions/replica/leader-line.ts';
+import { needsStandby } from '../../../model/alone.ts';
 
 /** Rule D11. Ends a restart in place that a standby would beat. D12 releases the lock only once no process is left. */
 export function interruptRestart(ctx: Context): Ruling | undefined {
@@ -87,12 +88,12 @@ export function askStandbys(ctx: Context): Ruling | undefined {
 }
 
 /**
- * With `remote_only`, the standbys that the successor may use depend on its site. In strict mode, a promoted successor cannot commit
- * if the other replica fails to follow it.
+ * With `remote_only`, the standbys that the successor may use depend on its site. A promoted successor that needs a standby
+ * cannot commit if the other replica fails to follow it.
  */
 function mayBeNeededAsStandby(ctx: Context): boolean {
-  const { synchronousCrossSite, synchronousNodeCount, synchronousModeStrict } = ctx.config;
-  if (synchronousModeStrict && leaderLine(ctx) !== undefined) return true;
+  const { synchronousCrossSite, synchronousNodeCount } = ctx.config;
+  if (needsStandby(ctx.config) && leaderLine(ctx) !== undefined) return true;
   return synchronousCrossSite === 'remote_only' || runningOthers(ctx).length <= synchronousNodeCount;
 }
 

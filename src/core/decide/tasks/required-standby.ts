@@ -1,0 +1,51 @@
+// What `kornak.require_standby` adds to the upkeep of /sync: the end of the permission to go on alone, and the reason for a wait.
+import { ALONE_ERRORS } from '../../../errors/alone.ts';
+import { containsName } from '../../election/sync-set.ts';
+import { acknowledgingStandbys } from '../../sync/standbys.ts';
+import type { SyncInput, SyncMove } from '../../sync/sync-move.ts';
+import { parseSyncNames } from '../../sync/sync-names.ts';
+import type { Context } from '../context/context.ts';
+import { LIMITS } from '../context/limits.ts';
+import { runningOthers } from '../questions/members/sync-standbys.ts';
+import type { Leading } from './task.ts';
+
+/** A replica is running, so it may connect at any moment. Nothing wakes the HA loop when it does. */
+export function expectsStandby(ctx: Context): boolean {
+  return ctx.config.requireStandby && runningOthers(ctx).some(({ data }) => data.role === 'replica');
+}
+
+/** A standby is in /sync, is listed in the setting, and acknowledges commits. */
+function hasSynchronousStandby(input: SyncInput): boolean {
+  const { leader, voters } = input.sync.value;
+  if (input.mode === 'off' || leader !== input.me) return false;
+  const { names } = parseSyncNames(input.primary.sync.names);
+  return acknowledgingStandbys({ ...input, voters }).some(
+    ({ name }) => containsName(voters, name) && containsName(names, name),
+  );
+}
+
+function explainWait({ ctx, held }: Leading, { holds: _, ...move }: SyncMove): SyncMove {
+  // After every failover, the remaining replica needs a moment to connect.
+  if (ctx.nowMs - held.takenMs <= LIMITS.reconnectMs && expectsStandby(ctx))
+    return { ...move, why: 'commits wait for a replica to connect' };
+  const problem = ALONE_ERRORS.commitsWait({ member: ctx.me });
+  return { ...move, why: problem.message, problem, holds: true };
+}
+
+export function withRequiredStandby(
+  leadership: Leading,
+  input: SyncInput,
+  move: SyncMove | undefined,
+): SyncMove | undefined {
+  const { config, view } = leadership.ctx;
+  const isStored = view?.alone !== undefined;
+  if (!config.requireStandby && !isStored) return move;
+  if (move?.holds === true) return config.synchronousModeStrict ? move : explainWait(leadership, move);
+  // I13: one transaction adds the standby and ends the permission, even one that this view does not show yet.
+  if (move?.writeSync?.voters.some((name) => !containsName(input.sync.value.voters, name)) === true)
+    return { ...move, endsAlone: true };
+  // The standby was in /sync before the permission was written, or a leader that does not know the key has added it.
+  if (!isStored || move?.writeSync !== undefined || move?.setNames !== undefined || !hasSynchronousStandby(input))
+    return move;
+  return { ...move, why: 'commits require a standby again', writeSync: input.sync.value, endsAlone: true };
+}
