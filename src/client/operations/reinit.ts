@@ -1,7 +1,9 @@
 // Replaces the data of replicas with a new copy. Their old data directories are moved aside.
+import { waitingNote } from '../../core/explain/without-standby.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { isDamaged } from '../../core/model/fitness.ts';
+import { lacksStandby } from '../../core/topology/possible-standby.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import type { Warning } from '../../errors/problem.ts';
@@ -71,6 +73,12 @@ export function planReinit(view: ClusterView, request: ReinitRequest): ReinitPla
   }
   if (successors !== undefined)
     warnings.push({ message: `Without ${successors}, no healthy replica can take over until the copy is complete.` });
+  const blocks = (replicas: readonly Member[]): boolean =>
+    leader !== undefined && lacksStandby(leader, replicas, view.config.value);
+  const streaming = replicasOf(view).filter(({ data }) => followsLeader(data));
+  const waiting = waitingNote(view.config.value);
+  if (waiting !== undefined && !blocks(streaming) && blocks(streaming.filter((each) => !members.includes(each))))
+    warnings.push({ message: `No synchronous standby will remain. ${waiting}` });
   return { ...request, members, hasLeader: view.leader !== undefined, warnings };
 }
 

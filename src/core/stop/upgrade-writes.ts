@@ -7,6 +7,7 @@ import { unfinishedRestore } from '../model/restore.ts';
 import { isNeverSync } from '../model/sync-tags.ts';
 import { isNeverLeader } from '../model/tags.ts';
 import { isSameName } from '../sync/sync-names.ts';
+import { lacksStandby } from '../topology/possible-standby.ts';
 import { commitData, inPhase, type NewData, release, type StopState, type StopWrite, write } from './writes.ts';
 
 export interface OtherVersion extends NewData {
@@ -15,17 +16,33 @@ export interface OtherVersion extends NewData {
   readonly replicas: readonly string[];
 }
 
-/** Like `commitData`. The timelines start over, and commits wait for a synchronous standby from the first one on. */
+/** Like `commitData`. The timelines start over. If a replica can be a synchronous standby, even the first commit waits for one. */
 export function commitVersion(state: StopState, data: OtherVersion): StopWrite {
   const { view, keys, request } = state;
   const commit = commitData(state, data);
   if (commit.kind !== 'write') return commit;
   if (view.restore?.value?.run?.phase !== 'switching')
     return { kind: 'refused', problem: RESTORE_ERRORS.superseded({ id: request.id, kind: 'upgrade' }) };
-  const sync = { kind: 'put', key: keys.sync, value: encodeSync(syncAfter(view, request.member, data)) } as const;
+  const after = syncAfter(view, request.member, data);
+  const sync = { kind: 'put', key: keys.sync, value: encodeSync(after) } as const;
   const isSynchronous = view.sync.value.leader !== undefined;
-  const success = commit.txn.success.map((each) => (isSynchronous && each.key === keys.sync ? sync : each));
+  const hasStandby = after.voters.length > 0 || hasUpgradedStandby(view, request.member, data.replicas);
+  const success = commit.txn.success.map((each) => {
+    if (each.key === keys.alone && hasStandby) return { kind: 'delete', key: keys.alone } as const;
+    return isSynchronous && each.key === keys.sync ? sync : each;
+  });
   return { kind: 'write', txn: { ...commit.txn, success } };
+}
+
+/** Whether one of the upgraded `replicas` may be a synchronous standby of `leader`. */
+export function hasUpgradedStandby(
+  { members, config }: ClusterView,
+  leader: string,
+  replicas: readonly string[],
+): boolean {
+  const primary = members.find(({ name }) => name === leader) ?? { name: leader, data: {} };
+  const upgraded = members.filter(({ name }) => replicas.includes(name));
+  return upgraded.length > 0 && !lacksStandby(primary, upgraded, config.value);
 }
 
 /** Rewrites a committed request unchanged, so that the other members go on waiting for the requester to start. */

@@ -2,6 +2,7 @@
 // The caller repeats a write from a new view after a conflict or an unknown outcome, so each recognizes its own result or is repeatable.
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import type { Problem } from '../../errors/problem.ts';
+import { permitAlone } from '../layout/alone-key.ts';
 import type { Keys } from '../layout/keys.ts';
 import { encodeTerm } from '../layout/own-keys.ts';
 import { encodeRestore } from '../layout/restore-key.ts';
@@ -88,7 +89,10 @@ export function reserveTimeline(state: StopState, reserved: number | undefined):
   );
 }
 
-/** Makes the new data the cluster's. The deleted keys describe the discarded data, and would mislead an election. */
+/**
+ * Makes the new data the cluster's. The deleted keys describe the discarded data, and would mislead an election. The replicas may take
+ * hours to rebuild, so the primary may go on alone until then.
+ */
 export function commitData(state: StopState, { systemId, timeline, major, checkpoint }: NewData): StopWrite {
   const { view, keys, request } = state;
   if (isCommitted(view, { systemId, timeline })) return NONE;
@@ -103,6 +107,7 @@ export function commitData(state: StopState, { systemId, timeline, major, checkp
   const success: Txn['success'] = [
     { kind: 'put', key: keys.initialize, value: systemId },
     { kind: 'put', key: keys.term, value: encodeTerm({ name: member, timeline }) },
+    permitAlone(keys, member, request.other === undefined ? 'restore' : 'upgrade'),
     ...outdated.map((key) => ({ kind: 'delete', key }) as const),
   ];
   return refusal(whyLost(view, request)) ?? write(state, record, { success });

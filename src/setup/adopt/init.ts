@@ -263,7 +263,7 @@ function sectionsOf({ primary, members, config }: Source, nodes: JsonRecord, kee
       version: server.version,
       port: server.port,
       data_dir: server.dataDir,
-      synchronous_mode: decodeDynamicConfig(config).config.synchronousMode,
+      ...(local !== undefined && { synchronous_mode: decodeDynamicConfig(config).config.synchronousMode }),
       parameters,
       pg_hba: hba,
     },

@@ -3,6 +3,7 @@ import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';
+import { pathsOf, valueAt, withoutPaths, withValue } from '../cluster-file/setting-paths.ts';
 import { isRunning, leaderOf, type ObservedHost } from '../observe/facts.ts';
 import { accessActions, applicationActions } from '../plan/cluster-steps.ts';
 import { HostModel } from '../plan/host-model.ts';
@@ -10,17 +11,21 @@ import { installActions } from '../plan/install-steps.ts';
 import { withFirstLookup } from '../plan/lookup-change.ts';
 import { makePlan, type PlanInput } from '../plan/make-plan.ts';
 import { accountActions } from '../plan/postgres-account.ts';
+import { standbyNotes } from '../plan/standby-notes.ts';
 import type { Action, Plan, Stage, Step } from '../plan/step.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { configPatch, initialConfig, statedPatch, withEssentials } from '../render/dynamic-config.ts';
 import { finalBlueprint, hostSetup, unitsOf } from '../render/host-setup.ts';
 import { PATHS, type Unit, UNITS } from '../render/layout.ts';
+import { REQUIRE_STANDBY } from '../render/possible-standbys.ts';
 import { consumerSlots, hasOwnArchiving, listItems, SOCKET_DIR } from './import.ts';
 import { libraryPath, textAt } from './inspect.ts';
 import { changeNotes } from './notes.ts';
 import type { Adoption, SourceNode } from './observe.ts';
 import { type RestartMethod, restartMethod, restartReasons } from './restarts.ts';
 import type { Needs } from '../plan/adopt-steps.ts';
+
+const DURABILITY = [...pathsOf('synchronous_mode'), REQUIRE_STANDBY];
 
 /** `input` has the hosts as `adoptedView` shows them. */
 export function planAdoption(adoption: Adoption, input: PlanInput): Plan {
@@ -75,6 +80,7 @@ class AdoptionPlanner {
       ...(isLive ? this.#continue(first) : [...this.#prepare(), this.#handOver(), first, ...this.#extend()]),
       serial('Restart PostgreSQL', this.#restarts()),
       serial('Return the primary to its host', origin.server.isStandby ? back : []),
+      serial('Set the replication mode', this.#becomeSynchronous(config)),
       serial('Finish', [
         ...(this.#blueprint.spec.backup === undefined ? [] : on(origin, { kind: 'waitArchive' })),
         ...sources.flatMap((node) => on(node, { kind: 'retireOld', old: node.old })),
@@ -83,6 +89,7 @@ class AdoptionPlanner {
     ];
     const notes = [
       ...this.#restartNotes(),
+      ...this.#modeNotes(),
       ...(this.#adoption.isUntouched ? changeNotes(this.#adoption, this.#blueprint) : []),
     ];
     return { stages: stages.filter(({ steps }) => steps.length > 0), isComplete: true, notes };
@@ -254,7 +261,20 @@ class AdoptionPlanner {
         ({ name, plugin, database }) =>
           [name, plugin === null ? { type: 'physical' } : { type: 'logical', database, plugin }] as const,
       );
-    return { ...initialConfig(this.#blueprint), ...(slots.length > 0 && { slots: Object.fromEntries(slots) }) };
+    const later = this.#blueprint.spec.postgres.synchronousMode === undefined ? DURABILITY : [REQUIRE_STANDBY];
+    const config = withoutPaths(initialConfig(this.#blueprint), later);
+    return { ...config, ...(slots.length > 0 && { slots: Object.fromEntries(slots) }) };
+  }
+
+  /** It comes after the clones, so that no commit waits for one, and after the restart, which could not use a switchover otherwise. */
+  #becomeSynchronous(current: JsonRecord | undefined): readonly Step[] {
+    const first = this.#firstConfig();
+    if (first === undefined) return [];
+    const before = current ?? first;
+    const wanted = initialConfig(this.#blueprint);
+    const missing = DURABILITY.filter((path) => valueAt(before, path) === undefined);
+    const patch = missing.reduce<JsonRecord>((map, path) => withValue(map, path, valueAt(wanted, path)), {});
+    return missing.length === 0 ? [] : on(this.#adoption.origin, { kind: 'editConfig', before, patch });
   }
 
   /** A running server may have lost a library or a directory since its start, and would not survive the restart. */
@@ -295,6 +315,15 @@ class AdoptionPlanner {
       // A node that setup has configured may have begun its clone.
       emptyDirectories: isNew && node.facts.manifest === undefined ? absolute(server.tablespaces) : [],
     };
+  }
+
+  *#modeNotes(): Generator<string> {
+    const wanted = initialConfig(this.#blueprint);
+    if (this.#adoption.record.agent !== undefined || wanted['synchronous_mode'] === false) return;
+    yield 'The cluster becomes synchronous once a standby streams. Each commit then also waits for a standby, so that a failover cannot lose it. To stay asynchronous, set postgresql.synchronous_mode to off.';
+    yield* standbyNotes(this.#blueprint.spec, wanted, undefined);
+    if (valueAt(wanted, REQUIRE_STANDBY) === true)
+      yield 'After the adoption, commits wait while no standby is available. To go on alone instead, set postgresql.require_standby to false.';
   }
 
   *#restartNotes(): Generator<string> {

@@ -52,6 +52,7 @@ export interface PostgresSpec {
   readonly dataDir: string | undefined;
   readonly workload: Workload;
   readonly synchronousMode: 'on' | 'quorum' | 'off' | undefined;
+  readonly requiresStandby: boolean | undefined;
   readonly sessionMemoryLimit: string | undefined;
   readonly crossSite: CrossSitePolicy | undefined;
   readonly preferredSite: string | undefined;

@@ -119,6 +119,11 @@ const POSTGRESQL = plainSection({
     key: 'synchronous_mode',
     description: 'on, quorum or off. A new cluster starts with on.',
   }),
+  requiresStandby: flag({
+    key: 'require_standby',
+    description:
+      'Commits wait while no synchronous standby is available. A new cluster starts with true if at least three of its nodes may be synchronous.',
+  }),
   sessionMemoryLimit: memoryLimit({
     key: 'session_memory_limit',
     description:

@@ -39,6 +39,7 @@ nodes:
 #  data_dir: /var/lib/postgresql/15/my-cluster
 #  workload: oltp # or mixed, analytics
 #  synchronous_mode: on # or quorum, off
+#  require_standby: true # the default with three nodes; false lets the primary commit alone
 #  parameters:
 #    max_connections: 200
 

@@ -39,6 +39,7 @@ import { programVersions } from '../observe/versions.ts';
 import { networkOf } from '../render/blueprint.ts';
 import { initialConfig, parametersIn } from '../render/dynamic-config.ts';
 import { finalBlueprint, hostSetup } from '../render/host-setup.ts';
+import { REQUIRE_STANDBY } from '../render/possible-standbys.ts';
 import { defaultDataDir, ETCD_SECRETS, PATHS, SECRETS_DIR, TLS_DIR, UNITS } from '../render/layout.ts';
 import type { Manifest } from '../render/manifest.ts';
 import { LOOPBACK_HOSTS } from '../../features/admin/tls/member-certificates.ts';
@@ -147,6 +148,7 @@ function adoptOf({ hosts, node, member, manifest }: Evidence): JsonRecord {
 function postgresOf({ manifest: { fixed, cluster, hosts }, stated, member }: Evidence): JsonRecord {
   const [version, dataDir] = [fixed['postgresql.version'], fixed['postgresql.data_dir']];
   const isImpliedOff = hostsWith('database', hosts).length === 1 && stated['synchronous_mode'] === false;
+  const required = valueAt(stated, REQUIRE_STANDBY);
   const impliesArchiving = valueAt(member, ['kornak', 'backup']) !== undefined;
   const parameters = Object.entries(parametersIn(stated)).filter(
     ([name, value]) => !(impliesArchiving && name === 'archive_mode' && value === 'on'),
@@ -156,6 +158,7 @@ function postgresOf({ manifest: { fixed, cluster, hosts }, stated, member }: Evi
     port: fixed['postgresql.port'],
     data_dir: dataDir === defaultDataDir(version, cluster) && cluster !== 'main' ? undefined : dataDir,
     synchronous_mode: isImpliedOff ? undefined : stated['synchronous_mode'],
+    require_standby: hostsWith('database', hosts).length < 3 ? required || undefined : required,
     synchronous_cross_site: stated['synchronous_cross_site'],
     session_memory_limit: valueAt(stated, ['kornak', 'session_memory_limit']),
     preferred_site: valueAt(stated, ['kornak', 'preferred_site']),

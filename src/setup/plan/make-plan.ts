@@ -8,7 +8,7 @@ import type { Blueprint, BlueprintBase } from '../render/blueprint.ts';
 import { finalBlueprint, hostSetup, unitsOf } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import { bootstrapNotes } from './bootstrap-notes.ts';
-import { accessActions, applicationActions, cleanupActions, settingsActions } from './cluster-steps.ts';
+import { accessActions, applicationActions, cleanupActions, goAloneActions, settingsActions } from './cluster-steps.ts';
 import { applicationNotes, connectionNotes } from './connection-notes.ts';
 import { archiveNotes } from './disk-notes.ts';
 import { EtcdModel } from './etcd-model.ts';
@@ -22,6 +22,7 @@ import { candidatesFor, checkGoodCopyStays, clusterFacts, lastCopies, withTagsOf
 import { accountActions } from './postgres-account.ts';
 import { onlyTestsRepositories, repositoryChecks, repositoryNotes } from './repository-checks.ts';
 import { siteNotes } from './site-notes.ts';
+import { standbyNotes } from './standby-notes.ts';
 import { type Plan, type Stage, type Step, stepsOf } from './step.ts';
 import { checkOneHost, checkTransition, type Transition, transitionOf } from './transition.ts';
 import { configAfter } from './unprotected.ts';
@@ -94,6 +95,7 @@ class Planner {
       );
       return this.#finish(false);
     }
+    this.#goAlone();
     for (const host of leaveFirst.toSorted((a, b) => this.#leaderLast(a, b))) this.#removeFirst(host);
     this.#admit();
     this.#serial(
@@ -128,6 +130,7 @@ class Planner {
     const peers = this.#final.etcdHosts.filter((each) => !isSameHost(each, host));
     const blueprint = hasPrimary ? this.#interim : { ...this.#final, dynamicKeys: this.#interim.dynamicKeys };
     this.#install();
+    if (hasPrimary) this.#goAlone();
     const steps = this.#converge(model, blueprint).flatMap((step): readonly Step[] => {
       if (step.kind === 'start' && step.unit === UNITS.etcd && !facts.hasEtcdData)
         return [model.step({ kind: 'joinEtcd', peers, orCreate: true })];
@@ -203,6 +206,20 @@ class Planner {
       isParallel: true,
       steps: starting.flatMap((model) => start(model, units)),
     });
+  }
+
+  /** It runs on a node that can reach etcd before any file has changed, which may be one that leaves. */
+  #goAlone(): void {
+    const { cluster, hosts, leaving } = this.#input.observation;
+    const isMember = ({ name, facts }: LeavingHost): boolean =>
+      ownSystemId(facts) !== undefined && cluster?.members.some((member) => member.name === name) === true;
+    const node = [...hosts, ...leaving].find(isMember);
+    if (node?.facts === undefined) return;
+    const model = new HostModel(node, node.facts);
+    this.#serial(
+      'Let the primary go on without a standby',
+      goAloneActions(cluster?.config, this.#interim).map((action) => model.step(action)),
+    );
   }
 
   /** Lets the new hosts through the firewall, pg_hba.conf and the proxies, and then adds them to etcd. */
@@ -283,7 +300,8 @@ class Planner {
         !cluster?.members.some((member) => member.name === host.name && isReady(member)),
     );
     const contexts = new Map(this.#models.flatMap(({ facts }) => [...facts.parameters]));
-    const settings = cluster === undefined ? [] : settingsActions(cluster, this.#interim, contexts);
+    const config = cluster?.config && configAfter({ stages: this.#stages }, this.#input);
+    const settings = cluster === undefined ? [] : settingsActions({ ...cluster, config }, this.#interim, contexts);
     const access = [accessActions, applicationActions].flatMap((plan) => plan(this.#final.spec, cluster?.catalog));
     const isChanging =
       settings.length + access.length > 0 || this.#models.some((model) => this.#surplus(model).length > 0);
@@ -434,6 +452,7 @@ class Planner {
     const config = configAfter({ stages: this.#stages }, this.#input);
     const running = this.#input.observation.cluster?.config;
     this.#notes.push(...archiveNotes(this.#stages, config, running));
+    if (running !== undefined || !this.#transition.isLive) this.#notes.push(...standbyNotes(spec, config, running));
     if (running !== undefined) this.#notes.push(...bootstrapNotes(this.#stages, config, running));
     this.#notes.push(...updateNotes(this.#input.observation.hosts, spec), ...repositoryNotes(this.#stages, spec));
     return {

@@ -1,7 +1,9 @@
 // The plan that turns new machines into the restored cluster. The members' files have no bootstrap section, so no database exists,
 // and no port leads to one, until the restored one starts. Pure.
+import { oneCopyNote } from '../../core/explain/without-standby.ts';
 import { isNeverLeader } from '../../core/model/tags.ts';
 import { sizeText } from '../../core/model/units.ts';
+import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { utcText } from '../../features/restore/request.ts';
 import { type ClusterSpec, type Host, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
 import { isRunning, type ObservedHost } from '../observe/facts.ts';
@@ -63,7 +65,8 @@ export function planRebuild({ observation, base, packageFile }: PlanInput, sourc
   })
     .filter(([, steps]) => steps.length > 0)
     .map(([title, steps]): Stage => ({ title, steps, isParallel: steps.length > 1 }));
-  return { stages, isComplete: false, notes: [...(source?.notes ?? []), ...notes] };
+  const alone = config && oneCopyNote(decodeDynamicConfig(config).config);
+  return { stages, isComplete: false, notes: [...(source?.notes ?? []), ...notes, ...(alone ? [alone] : [])] };
 }
 
 export function rebuildSummary({ name, hosts, rebuild }: ClusterSpec, source: Source | undefined): readonly string[] {

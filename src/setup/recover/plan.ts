@@ -7,6 +7,8 @@ import {
   provenLoss,
   type Survivor,
 } from '../../core/explain/survivors.ts';
+import { oneCopyNote } from '../../core/explain/without-standby.ts';
+import { permitAlone } from '../../core/layout/alone-key.ts';
 import { compactJson } from '../../core/layout/compact-json.ts';
 import { encodeTerm } from '../../core/layout/own-keys.ts';
 import { encodeSync } from '../../core/layout/sync-key.ts';
@@ -15,6 +17,7 @@ import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { lsnToText, positionToText } from '../../core/model/lsn.ts';
 import { type RestoreRun, unfinishedRestore } from '../../core/model/restore.ts';
 import { flagOf } from '../../core/model/tags.ts';
+import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { highestTimelineIn } from '../../core/stop/writes.ts';
 import { RECOVER_ERRORS } from '../../errors/features/recover.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -129,6 +132,7 @@ function electionKeys(
   const timeline = Math.max(position.timeline, view === undefined ? 0 : highestTimelineIn(view));
   return {
     [keys.initialize]: systemId,
+    [keys.alone]: permitAlone(keys, name, 'recovery').value,
     [keys.sync]: encodeSync({ leader: name, voters: [], quorum: 0 }),
     // For a leader that has missed a promotion, reserving the next timeline satisfies check_timeline.
     [keys.term]: encodeTerm({ name, timeline: timeline + Number(timeline > position.timeline), from: position }),
@@ -184,6 +188,6 @@ function* etcdNotes({ copies, lost }: Survey, operation: RestoreRun | undefined)
 
 function* configNotes(config: JsonRecord): Generator<string> {
   if (flagOf(config['pause']) === true) yield 'The recovery ends maintenance mode.';
-  if (flagOf(config['synchronous_mode_strict']) === true)
-    yield 'Commits wait until a standby streams. To write without one, run "kornakctl edit-config -s synchronous_mode_strict=false".';
+  const note = oneCopyNote(decodeDynamicConfig(config).config);
+  if (note !== undefined) yield note;
 }

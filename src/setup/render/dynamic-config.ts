@@ -1,6 +1,7 @@
 // The dynamic configuration. Setup keeps the values that the cluster file states, and writes its defaults only into a new cluster,
 // so that later changes with edit-config or tune stay. It also adds `essentialParameters` wherever they are unset, and replaces its own
 // earlier log prefixes.
+import { isDeepStrictEqual } from 'node:util';
 import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { siteNames } from '../../core/model/sites.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
@@ -11,6 +12,7 @@ import { LIMITS } from '../../features/admin/tune/limits.ts';
 import { proposeTuning } from '../../features/admin/tune/propose.ts';
 import { leafPaths, mapAt, type Path, valueAt, withValue } from '../cluster-file/setting-paths.ts';
 import type { Blueprint } from './blueprint.ts';
+import { REQUIRE_STANDBY, statedRequirement } from './possible-standbys.ts';
 import { ttlForPauseMs } from '../../core/settings/pause-tolerance.ts';
 import { TIMINGS } from '../../core/settings/timings.ts';
 
@@ -67,7 +69,8 @@ function siteConfig({ crossSite, preferredSite }: ClusterSpec['postgres'], hosts
   };
 }
 
-function statedConfig({ postgres, hosts, backup, disk = {}, proxy, pauseToleranceMs }: ClusterSpec): JsonRecord {
+function statedConfig(spec: ClusterSpec): JsonRecord {
+  const { postgres, hosts, backup, disk = {}, proxy, pauseToleranceMs } = spec;
   // A single node has no standby. This counts as stated, so that the default returns with the second node.
   const { parameters, synchronousMode = hostsWith('database', hosts).length === 1 ? 'off' : undefined } = postgres;
   const count = serverKeepaliveCount(pauseToleranceMs);
@@ -80,6 +83,8 @@ function statedConfig({ postgres, hosts, backup, disk = {}, proxy, pauseToleranc
     postgresql: { parameters: { ...(backup !== undefined && { archive_mode: 'on' }), ...forPauses, ...parameters } },
   };
   const own = {
+    // Too few nodes count as stated too, so that the default returns with the third.
+    require_standby: statedRequirement(spec),
     max_read_lag: proxy.maxReadLagMs && proxy.maxReadLagMs / 1000,
     pause_tolerance: pauseToleranceMs && pauseToleranceMs / 1000,
     session_memory_limit: postgres.sessionMemoryLimit,
@@ -120,17 +125,16 @@ function ttlFor({ pauseToleranceMs = 0 }: ClusterSpec): JsonRecord {
 
 export function initialConfig(source: ConfigSource): JsonRecord {
   const { spec, hardware } = source;
-  // Tuning or synchronous mode could slow the clients of an adopted server.
+  // Tuning could slow the clients of an adopted server.
   if (spec.adopt !== undefined) {
     const postgresql = {
       use_pg_rewind: true,
       parameters: unsetIn(spec.postgres.parameters, essentialParameters(source)),
     };
-    return withExtensions(
-      mergePatch({ ...ttlFor(spec), failsafe_mode: true, postgresql }, statedConfig(spec)).value,
-      {},
-      spec,
-    );
+    const hasOwnStandbys = Boolean(spec.postgres.parameters['synchronous_standby_names']);
+    const durability = { synchronous_mode: !hasOwnStandbys, kornak: { require_standby: true } };
+    const adopted = { ...ttlFor(spec), ...durability, failsafe_mode: true, postgresql };
+    return withExtensions(mergePatch(adopted, statedConfig(spec)).value, {}, spec);
   }
   const maxConnections = plannedConnections(spec);
   const tuning =
@@ -147,7 +151,12 @@ export function initialConfig(source: ConfigSource): JsonRecord {
     synchronous_mode: true,
     ...(siteNames(hostsWith('database', spec.hosts)).length > 1 && { synchronous_cross_site: 'prefer_remote' }),
     failsafe_mode: true,
-    kornak: { max_read_lag: MAX_READ_LAG_S, carry_logical_slots: true, disk: { drop_unarchived_wal: true } },
+    kornak: {
+      require_standby: true,
+      max_read_lag: MAX_READ_LAG_S,
+      carry_logical_slots: true,
+      disk: { drop_unarchived_wal: true },
+    },
     postgresql: { use_pg_rewind: true, parameters },
   };
   const limited = LIMITS.reduce<JsonRecord>((map, { name, value }) => withValue(map, name.split('.'), value), defaults);
@@ -190,7 +199,11 @@ export function statedPatch(
 ): JsonRecord {
   const wanted = initialConfig(blueprint);
   let patch: JsonRecord = {};
+  // A cluster that has never had this setting gets it only from the file, whatever becomes of its nodes.
+  const isUnset =
+    blueprint.spec.postgres.requiresStandby === undefined && valueAt(current, REQUIRE_STANDBY) === undefined;
   for (const path of blueprint.dynamicKeys) {
+    if (isUnset && isDeepStrictEqual(path, REQUIRE_STANDBY)) continue;
     const value = valueAt(wanted, path) ?? null;
     if (mergePatch(current, withValue({}, path, value)).changed) patch = withValue(patch, path, value);
   }

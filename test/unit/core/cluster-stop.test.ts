@@ -187,6 +187,7 @@ describe('the writes of a restore', () => {
       SYSTEM_ID,
       encodeTerm({ name: 'a', timeline: 6 }),
     ]);
+    expect(valueOf(write, keys.alone)).toBe('{"version":1,"member":"a","reason":"restore"}');
     expect(commitData(during('starting', data), data).kind).toBe('none');
   });
 

@@ -160,6 +160,28 @@ describe('the plan of an adoption', () => {
     expect(orderOf(given)).toBe('takeOver clone restartInPlace retireOld');
   });
 
+  it.each<[JsonRecord, JsonRecord]>([
+    [{}, { synchronous_mode: true, kornak: { require_standby: true } }],
+    [{ require_standby: false }, { synchronous_mode: true, kornak: { require_standby: false } }],
+    [{ synchronous_mode: 'on', require_standby: true }, { kornak: { require_standby: true } }],
+  ])('with %j, lets no commit wait for a standby until the clones stream', (postgresql, patch) => {
+    const { stages, notes } = adopting({ file: { postgresql } }).plan();
+    const steps = stepsOf(stages);
+    expect(steps.find(({ kind }) => kind === 'takeOver')).not.toHaveProperty('config.kornak.require_standby');
+    const last = steps.slice(steps.findLastIndex(({ kind }) => kind === 'waitMember'));
+    expect(last.flatMap((step) => (step.kind === 'editConfig' ? [step.patch] : []))).toEqual([patch]);
+    expect(notes.join()).toContain('becomes synchronous once a standby streams');
+  });
+
+  it.each<Case>([
+    { file: { postgresql: { synchronous_mode: 'off' } } },
+    { server: { agent: PATRONI }, file: SAME_ETCD },
+  ])('stays asynchronous with %j', (given) => {
+    const { stages, notes } = adopting(given).plan();
+    expect(JSON.stringify(stages)).not.toContain('"synchronous_mode":true');
+    expect(notes.join()).not.toContain('becomes synchronous');
+  });
+
   it('creates no cluster and no database, and moves only the empty clusters of new nodes', () => {
     const { plan, fileAt, spec } = adopting();
     expect(readYaml(fileAt(PATHS.member), '').map).not.toHaveProperty('bootstrap');

@@ -106,6 +106,15 @@ test('a replica is linked only after a clean stop at the last checkpoint', () =>
 });
 
 describe('the writes', () => {
+  test('the commit lets the primary go on alone only if no replica was upgraded', () => {
+    const permission = (voters: readonly string[], replicas: readonly string[]) => {
+      const sync = { value: { leader: 'a', voters, quorum: 0 }, revision: 3 };
+      return written(commitVersion(stateOf(during('switching', { sync })), { ...NEW_DATA, replicas }), keys.alone);
+    };
+    expect([permission(['b'], ['c']), permission([], ['c'])]).toEqual(['delete', 'delete']);
+    expect(permission(['b'], [])).toEqual({ version: 1, member: 'a', reason: 'upgrade' });
+  });
+
   test('the commit resets the history, and leaves only linked replicas in /sync', () => {
     for (const value of [
       { leader: 'a', voters: ['b'], quorum: 0 },

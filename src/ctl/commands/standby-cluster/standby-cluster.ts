@@ -1,11 +1,14 @@
 // demote-cluster and promote-cluster: change the dynamic configuration and wait until it has taken effect.
 import { z } from 'zod';
 import { endpointsOf } from '../../../client/endpoint.ts';
+import { followsLeader } from '../../../client/members/roles.ts';
+import { waitingNote } from '../../../core/explain/without-standby.ts';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { lsnToText } from '../../../core/model/lsn.ts';
 import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { isStandbyCluster } from '../../../core/settings/is-standby-cluster.ts';
+import { lacksStandby } from '../../../core/topology/possible-standby.ts';
 import { callMember, failureDetail } from '../../../client/call-member.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { isRecord } from '../../../core/basics/json-record.ts';
@@ -71,6 +74,7 @@ async function change(wanted: Change, options: ChangeOptions, session: Session):
     throw new Refusal(CTL_ERRORS.alreadyInState());
   terminal.table(printedMembers({ cluster, view: reading.view, format: 'pretty' }));
   const danger = wanted.verb === 'promote' ? await reviewSource(cluster, leader, options, session) : '';
+  if (wanted.verb === 'promote') warnOfWaitingCommits(reading, leader, session);
   const question = `${danger}Are you sure you want to ${wanted.verb} ${cluster} cluster?`;
   const declined = CTL_ERRORS.declined({ action: `cluster ${wanted.noun}` });
   if (!(await confirmPlan({ action: `${wanted.verb} cluster ${cluster}`, question, declined }, options, terminal)))
@@ -81,6 +85,14 @@ async function change(wanted: Change, options: ChangeOptions, session: Session):
     if (after === undefined) throw new PrintedFailure(OPERATION_ERRORS.unconfirmed({ change: wanted.noun }), 1);
     if (wanted.verb === 'promote') await settleArchive(after, options, session);
   });
+}
+
+function warnOfWaitingCommits({ view, config: current }: ClusterReading, leader: Member, { terminal }: Session): void {
+  const { config } = decodeDynamicConfig({ ...current, standby_cluster: undefined });
+  const streaming = view.members.filter(({ data }) => followsLeader(data));
+  const note = waitingNote(config);
+  if (note !== undefined && lacksStandby(leader, streaming, config))
+    terminal.talk(`Warning: no replica can be a synchronous standby now. ${note}`);
 }
 
 async function request(wanted: Change, cluster: string, leader: Member, session: Session): Promise<void> {

@@ -77,6 +77,7 @@ export function undoLines({ undo, last, unfinished }: RestoreStatus, member: str
       ['Discards', `every commit since ${utcText(last.at)}${localText(last.at)}`],
       ['Keeps', `the current data of ${member} in a directory beside it`],
       ['Reaches', reachText(last, member)],
+      ['Replicas', 'are rebuilt; commits have one copy until a standby streams'],
     ]),
   ];
 }

@@ -1,5 +1,7 @@
 // The plan that an operator confirms.
 import { callFeature } from '../../../client/feature-client.ts';
+import { oneCopyNote } from '../../../core/explain/without-standby.ts';
+import { needsStandby } from '../../../core/model/alone.ts';
 import { lsnFromText } from '../../../core/model/lsn.ts';
 import { isKeptForUndo } from '../../../core/model/restore.ts';
 import { whyNotStoppable } from '../../../core/stop/obstacles.ts';
@@ -61,7 +63,7 @@ async function assertReplaceable(host: Host, { view }: Survey, { overwrite }: Re
 }
 
 function spaceNotes({ context, scratchDir }: Host, { view, spaceWarning }: Survey, { overwrite }: RestoreRequest) {
-  const effect = view.config.value?.synchronousModeStrict === true ? 'are blocked' : 'are stored on fewer members';
+  const effect = needsStandby(view.config.value) ? 'are blocked' : 'are stored on fewer members';
   return [
     spaceWarning !== undefined && `Kornak ${spaceWarning}. It stops before a disk is full.`,
     scratchDir !== undefined && `The copy does not fit beside the data directory, and goes to ${scratchDir}.`,
@@ -125,6 +127,7 @@ async function notesOf(host: Host, found: Survey, request: RestoreRequest): Prom
     uncheckedNote(found, request),
     upgradeNote(found, request),
     request.inspect !== true && collationNote(host, found),
+    request.inspect !== true && oneCopyNote(found.view.config.value),
     ...(request.inspect === true ? [] : await sideEffectNotes(host, found)),
     losesWalLink && 'The separate WAL directory cannot be renamed, so the restored data will have pg_wal inside it.',
   ].filter((note) => typeof note === 'string');

@@ -1,6 +1,8 @@
 // One restore of the cluster: prepare a copy, stop the cluster, promote the copy, exchange the data, and start again.
 // Every step can be repeated. The journal says where to continue, and the operation record keeps other operations away.
 import type { RunningOperation } from '../../../client/record/operation.ts';
+import { oneCopyNote } from '../../../core/explain/without-standby.ts';
+import { alonePermission } from '../../../core/model/alone.ts';
 import { lastRestore } from '../../../core/model/restore.ts';
 import { holdFor, HOLDS } from '../../../core/operations/holds.ts';
 import { isCommitted } from '../../../core/stop/writes.ts';
@@ -102,6 +104,8 @@ export class Run {
     const { id, request, stopped = null, notes } = this.#journal;
     const text = `${request === undefined ? 'the cluster was returned to its data from before the restore' : `the cluster was restored to ${targetText(request.target)}`}, and is on timeline ${promoted.timeline}`;
     context.publish({ kind: 'restore.finished', text, evidence: { id, stopped } });
+    const { view } = context.cluster();
+    const aloneNote = alonePermission(view) && oneCopyNote(view?.config.value);
     const outcome = request === undefined ? 'undone' : 'restored';
     return {
       id,
@@ -110,7 +114,7 @@ export class Run {
       timeline: promoted.timeline,
       stopped,
       kept: await this.#keptDir(),
-      notes,
+      notes: aloneNote === undefined ? notes : [...(notes ?? []), aloneNote],
       kept_passwords: this.#keptPasswords,
       ...(await access.verify()),
     };

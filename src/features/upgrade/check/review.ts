@@ -120,7 +120,7 @@ function memberPlan({ name, data }: Member, { primary, request, reports, facts }
   return { name, action: name === request.keep ? 'keep' : 'link' };
 }
 
-/** Commits would wait until a replica has been cloned. */
+/** Commits would wait until a replica has been cloned. Only strict mode ignores the permission to go on alone. */
 export function needsLinkedReplica({ config }: ClusterView): boolean {
   return config.value !== undefined && config.value.synchronousMode !== 'off' && config.value.synchronousModeStrict;
 }

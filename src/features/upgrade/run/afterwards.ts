@@ -1,7 +1,9 @@
 // What follows the start of the new version. Clients are served again, so a failure here is a note and fails nothing.
 import { followsLeader, isRunningPrimary } from '../../../client/members/roles.ts';
 import type { RunningOperation } from '../../../client/record/operation.ts';
+import { oneCopyNote } from '../../../core/explain/without-standby.ts';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
+import { alonePermission } from '../../../core/model/alone.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { unfinishedRestore } from '../../../core/model/restore.ts';
 import { holdFor } from '../../../core/operations/holds.ts';
@@ -39,6 +41,13 @@ export async function awaitPrimary(site: Site, version: number): Promise<void> {
     (hasPrimary(context.cluster().view) && hasPrimary(await readView(site))) || undefined;
   if ((await poll(look, POLL_MS, deadlineIn(context.clock, WAIT_MS, signal))) === undefined)
     throw new Refusal(UPGRADE_ERRORS.notStarted({ version }));
+}
+
+/** Empty once the primary has a synchronous standby. */
+export function aloneNotes({ context }: Site): readonly string[] {
+  const { view } = context.cluster();
+  const note = alonePermission(view) && oneCopyNote(view?.config.value);
+  return note === undefined ? [] : [note];
 }
 
 /** Whether `afterStart` has run to its end for this data, on any member. */

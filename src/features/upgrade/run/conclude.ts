@@ -18,7 +18,7 @@ import { readJournal } from '../journal.ts';
 import { type Participant, stopOf } from '../participant.ts';
 import { askMember, callOn } from '../peers.ts';
 import type { UpgradeOutcome } from '../protocol.ts';
-import { awaitPrimary } from './afterwards.ts';
+import { aloneNotes, awaitPrimary } from './afterwards.ts';
 import { rebuildOrder, remedyLine } from '../../../postgres/jobs/collations/reindex.ts';
 
 const MAY_SERVE = new Set(['running', 'starting', 'stopping', 'restarting', 'stop failed']);
@@ -69,7 +69,7 @@ export async function undoUpgrade(
   return {
     outcome: 'undone',
     version,
-    notes: ['The other members move their upgraded data aside, and are cloned.', ...notes],
+    notes: ['The other members move their upgraded data aside, and are cloned.', ...aloneNotes(host), ...notes],
   };
 }
 

@@ -39,7 +39,7 @@ import { askMember, callOn } from '../peers.ts';
 import type { Checkpoint, MemberPlan, UpgradeOutcome, UpgradeRequest } from '../protocol.ts';
 import { withNewKey } from '../transfer/channel.ts';
 import { Sender } from '../transfer/sender.ts';
-import { afterStart, awaitPrimary } from './afterwards.ts';
+import { afterStart, aloneNotes, awaitPrimary } from './afterwards.ts';
 import { reindexFirst } from './reindex-first.ts';
 import { warmUp } from '../data/relation-files.ts';
 
@@ -111,7 +111,7 @@ export class Run {
     const outcome = await afterStart(next, operation, this.#named('link'));
     return {
       ...outcome,
-      notes: [...notes, ...outcome.notes],
+      notes: [...notes, ...outcome.notes, ...aloneNotes(next)],
       members: [...this.#members.values()],
       stopped_ms: stoppedMs,
       pg_upgrade_ms: this.#pgUpgradeMs,
