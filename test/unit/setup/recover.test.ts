@@ -51,7 +51,8 @@ describe('the node that a recovery continues from', () => {
 });
 
 it('lets the new primary of a recovery go on alone, and says so', () => {
-  const { restart, notes } = plan([node('pg3', 2, 96)], survivingCopy({ standbys: 'pg3' }));
+  const survivor = { ...node('pg3', 2, 96), config: { synchronous_mode: true, kornak: { require_standby: true } } };
+  const { restart, notes } = plan([survivor], survivingCopy({ standbys: 'pg3' }));
   expect(JSON.stringify(restart)).toMatch(/kornak\/alone\W+version\W+1\W+member\W+pg3\W+reason\W+recovery/);
   expect(notes).toContain('Commits have one copy until a standby streams.');
 });

@@ -104,7 +104,7 @@ export class Run {
     const { id, request, stopped = null, notes } = this.#journal;
     const text = `${request === undefined ? 'the cluster was returned to its data from before the restore' : `the cluster was restored to ${targetText(request.target)}`}, and is on timeline ${promoted.timeline}`;
     context.publish({ kind: 'restore.finished', text, evidence: { id, stopped } });
-    const { view } = context.cluster();
+    const view = await readView(this.#host).catch(() => undefined);
     const aloneNote = alonePermission(view) && oneCopyNote(view?.config.value);
     const outcome = request === undefined ? 'undone' : 'restored';
     return {
