@@ -13,7 +13,7 @@ import type { LocalConfig } from '../local-config.ts';
 export interface UnfinishedMark {
   /** The agent was filling a data directory, which may therefore lack any file. */
   readonly mayLackFiles: boolean;
-  /** That directory, if it is not the configured one. */
+  /** That directory's path, if the configured directory is another one. */
   readonly otherDirectory: string | undefined;
   readonly stateDir: string;
 }
@@ -55,8 +55,8 @@ async function checkDataDirectory({ postgresql }: LocalConfig, { mark }: CheckOp
     const names = (await readdir(dataDir)).filter(isContent);
     if (names.length === 0) return [];
     if (mark?.otherDirectory !== undefined) {
-      const reason = `holds files that may not come from the agent's unfinished work in ${mark.otherDirectory}`;
-      const remedy = `if this directory or a link to it is a mistake, correct that; otherwise move its files elsewhere; if they are a complete copy that did not come from that work, keep them and remove ${mark.stateDir}/unfinished`;
+      const reason = `is not empty, and is not the directory that was at ${mark.otherDirectory} when the agent's unfinished work began`;
+      const remedy = `if this path, or a mount or link on it, is a mistake, correct that; otherwise move its files elsewhere; if they are a complete copy that did not come from that work, keep them and remove ${mark.stateDir}/unfinished`;
       return [{ ...at, reason, remedy, severity: 'error' }];
     }
     if (mark?.mayLackFiles === true || (await dataDirectoryMajor(dataDir)) !== undefined) return [];

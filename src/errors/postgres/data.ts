@@ -167,6 +167,11 @@ export const DATA_ERRORS = {
       '{dir} holds files that may not come from the interrupted clone: {names}; they are too large to keep in {stateDir}, and were not deleted',
     hint: 'move or delete them, and the clone starts again; "kornakctl reinit --remove-data" deletes them',
   }),
+  otherDirectory: defineError({
+    code: 'KN5252',
+    message: '{dataDir} is no longer the directory in which the unfinished work began, and its files were left alone',
+    hint: 'if a mount or a link is a mistake, correct that; otherwise move the files elsewhere; if they are a complete copy of the cluster, remove {stateDir}/unfinished',
+  }),
   markerOutdated: defineError({
     code: 'KN5224',
     message:

@@ -5,6 +5,7 @@ import {
   readdirSync,
   renameSync,
   rmSync,
+  statSync,
   symlinkSync,
   utimesSync,
   writeFileSync,
@@ -20,10 +21,13 @@ import {
   markUnfinished,
   otherMarkedDirectory,
 } from '../../../src/postgres/access/data/unfinished-mark.ts';
+import { identityOf } from '../../../src/postgres/access/data/directory-identity.ts';
+import { emptyTablespaces } from '../../../src/postgres/jobs/directories/clone-tablespaces.ts';
 import { keepUnknownFiles } from '../../../src/postgres/jobs/directories/unknown-files.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
 
 const HALF_COPY = ['data/backup_label', 'data/base/5/1259', 'data/pg_wal/000000010000000000000002'];
+const REFUSED = { problem: { code: 'KN5252' } };
 const HOUR_MS = 3_600_000;
 
 function member(more: object = {}) {
@@ -103,6 +107,7 @@ test('a marker covers its directory under another name too', async () => {
 
 test('a marker covers its directory after that has moved behind a link', async () => {
   const { home, options, write, kept } = member();
+  mkdirSync(options.dataDir);
   await markUnfinished(options, 'clone');
   write(...HALF_COPY);
   renameSync(options.dataDir, join(home, 'larger-disk'));
@@ -114,20 +119,90 @@ test('a marker covers its directory after that has moved behind a link', async (
 test('a marker does not cover an unrelated directory that is linked in place of its own', async () => {
   const { home, options, write, kept } = member();
   await markUnfinished(options, 'clone');
-  write(...HALF_COPY, 'disk/logs/application.log');
+  write(...HALF_COPY, 'disk/logs/application.log', 'disk/pg_wal/segment');
   rmSync(options.dataDir, { recursive: true });
   symlinkSync(join(home, 'disk'), options.dataDir);
-  expect(await kept()).toEqual(['disk/logs']);
+  await expect(kept()).rejects.toMatchObject(REFUSED);
+  expect(readdirSync(options.dataDir)).toEqual(['logs', 'pg_wal']);
   expect(await otherMarkedDirectory(options)).toBe(options.dataDir);
+});
+
+/** Puts the directory `disk` at the path of another one, as a mount does. */
+function swap(home: string, name: string): void {
+  renameSync(join(home, name), join(home, 'hidden'));
+  renameSync(join(home, 'disk'), join(home, name));
+}
+
+test.each(['clone', 'bootstrap', 'rewind'] as const)(
+  'the marker of a %s does not cover another directory at its path',
+  async (work) => {
+    const { home, options, write, kept } = member();
+    write(...HALF_COPY, 'disk/base/sunday.tar.gz', 'disk/pg_wal/segment');
+    await markUnfinished(options, work);
+    swap(home, 'data');
+    await expect(kept()).rejects.toMatchObject(REFUSED);
+    expect(readdirSync(options.dataDir)).toEqual(['base', 'pg_wal']);
+  },
+);
+
+test('a directory with the same inode but another creation time is another one', async () => {
+  const { options, write, kept } = member();
+  write(...HALF_COPY);
+  await markUnfinished(options, 'clone');
+  const identity = await identityOf(options.dataDir);
+  writeFileSync(join(options.stateDir, 'unfinished-identity'), identity.replace(/\d+$/, '1'));
+  await vi.waitUntil(() => {
+    utimesSync(options.dataDir, 0, 0);
+    const { birthtimeMs, ctimeMs } = statSync(options.dataDir);
+    return birthtimeMs !== ctimeMs;
+  });
+  await expect(kept()).rejects.toMatchObject(REFUSED);
+});
+
+test("a user's program may create the directory again", async () => {
+  const { home, options, write, kept } = member();
+  mkdirSync(options.dataDir);
+  await markUnfinished(options, 'clone', { isByUserProgram: true });
+  write('disk/base/5/1259');
+  swap(home, 'data');
+  expect(await kept()).toEqual([]);
+});
+
+test('a cluster that has moved to another disk is recognized by its control file', async () => {
+  const { home, options, write } = member();
+  write('data/global/pg_control', 'disk/global/pg_control');
+  await markUnfinished(options, 'rewind');
+  swap(home, 'data');
+  expect(await otherMarkedDirectory(options)).toBeUndefined();
+});
+
+test('a marker with a path but no identity covers the directory at that path', async () => {
+  const { options, write, kept } = member();
+  write(...HALF_COPY);
+  await markUnfinished(options, 'clone');
+  rmSync(join(options.stateDir, 'unfinished-identity'));
+  expect(await kept()).toEqual([]);
+});
+
+test('a recorded WAL directory is not emptied once another one has its path', async () => {
+  const { home, options, write } = member();
+  const wal = join(home, 'wal');
+  write('wal/000000010000000000000002', 'disk/000000010000000000000001', 'state/clone-tablespaces');
+  writeFileSync(join(options.stateDir, 'clone-tablespaces'), wal);
+  const entries = { version: 1, names: [], identities: { [wal]: await identityOf(wal) } };
+  writeFileSync(join(options.stateDir, 'clone-entries.json'), JSON.stringify(entries));
+  swap(home, 'wal');
+  await emptyTablespaces(options as never);
+  expect(readdirSync(wal)).toEqual(['000000010000000000000001']);
 });
 
 test('a marker for another data directory covers only the recorded tablespaces', async () => {
   const { home, options, write, kept } = member();
   await markUnfinished({ ...options, dataDir: join(home, 'former') }, 'clone');
   writeFileSync(join(options.stateDir, 'clone-tablespaces'), join(home, 'space'));
-  write('data/PG_VERSION', 'data/base/5/1259', 'space/PG_15_202209061/5/16385', 'space/exports/a.csv');
+  write('space/PG_15_202209061/5/16385', 'space/exports/a.csv');
   expect(await otherMarkedDirectory(options)).toBe(join(home, 'former'));
-  expect(await kept()).toEqual(['data/PG_VERSION', 'data/base', 'space/exports']);
+  expect(await kept()).toEqual(['space/exports']);
 });
 
 test('the path of a marker that was removed by hand does not count', async () => {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { UnfinishedWork } from '../../../core/model/local-postgres.ts';
 import type { PostgresOptions } from '../base/options.ts';
 import { realPath } from '../processes/find-postmaster.ts';
+import { hasIdentity, identityOf } from './directory-identity.ts';
 import {
   ensureDirectory,
   exists,
@@ -28,10 +29,21 @@ const KEPT_FORMAT = 'kept-v1';
 /** Counts as an interrupted rewind, so the half-moved cluster is never started. */
 const MOVE_FORMAT = 'move-v1';
 const PATH_FORMAT = 'path-v1';
+const CONTROL_FILE = 'global/pg_control';
+
+/** The directory that a marker was written for. Earlier releases stored no identity, and the oldest ones no path. */
+interface MarkedDirectory {
+  readonly path: string | undefined;
+  readonly identity: string | undefined;
+}
 
 /** Marks work that leaves the data directory unusable if it is interrupted. Returns how to restore the previous marker. */
-export function markUnfinished(options: Place, work: UnfinishedWork): Promise<() => Promise<void>> {
-  return replaceMark(options, `${work}\n`);
+export function markUnfinished(
+  options: Place,
+  work: UnfinishedWork,
+  { isByUserProgram = false } = {},
+): Promise<() => Promise<void>> {
+  return replaceMark(options, `${work}\n`, isByUserProgram);
 }
 
 /** Marks an entry-by-entry move to the directories with this suffix. Returns how to restore the previous marker. */
@@ -45,17 +57,17 @@ export async function interruptedMove(options: Place): Promise<string | undefine
   return format === MOVE_FORMAT ? suffix : undefined;
 }
 
-async function replaceMark(options: Place, text: string): Promise<() => Promise<void>> {
+async function replaceMark(options: Place, text: string, mayBeReplaced = false): Promise<() => Promise<void>> {
   const before = await readIfPresent(markOf(options));
   const covered = (await readIfPresent(coveredOf(options))) ?? '';
-  const path = await readIfPresent(markedPathOf(options));
-  await writeMark(options, text);
-  return () => (before === undefined ? clearUnfinished(options) : writeMark(options, before, covered, path));
+  const directory = await markedDirectory(options);
+  await writeMark(options, text, await currentDirectory(options, mayBeReplaced));
+  return () => (before === undefined ? clearUnfinished(options) : writeMark(options, before, directory, covered));
 }
 
 /** From now on the data directory counts as empty, and is never started. */
-export function markKept(options: Place, { work, record = '' }: KeptData): Promise<void> {
-  return writeMark(options, `${KEPT_FORMAT} ${work} ${record}\n`);
+export async function markKept(options: Place, { work, record = '' }: KeptData): Promise<void> {
+  await writeMark(options, `${KEPT_FORMAT} ${work} ${record}\n`, await currentDirectory(options, true));
 }
 
 export async function keptData(options: Place): Promise<KeptData | undefined> {
@@ -67,11 +79,14 @@ export function keptFrom(text: string): KeptData | undefined {
   return format === KEPT_FORMAT ? { work: WORKS.find((known) => known === work) ?? 'diverged', record } : undefined;
 }
 
-async function writeMark(options: Place, text: string, covered?: string, path = pathText(options)): Promise<void> {
+async function writeMark(options: Place, text: string, directory: MarkedDirectory, covered?: string): Promise<void> {
   await ensureDirectory(options.stateDir, options.runAs);
-  // The path has a file of its own, because earlier releases read the marker's whole text.
-  await writeFileIfChanged({ path: markedPathOf(options), mode: 0o600, owner: options.runAs }, path);
-  await writeFileIfChanged({ path: markOf(options), mode: 0o600, owner: options.runAs }, text);
+  const store = (path: string, content: string | undefined): Promise<unknown> =>
+    content === undefined ? removeFile(path) : writeFileIfChanged({ path, mode: 0o600, owner: options.runAs }, content);
+  // Each part has a file of its own, because earlier releases read the whole text of those that they know.
+  await store(markedPathOf(options), directory.path);
+  await store(markedIdentityOf(options), directory.identity);
+  await store(markOf(options), text);
   await coverFiles(options, covered);
 }
 
@@ -96,14 +111,27 @@ function pathText({ dataDir }: Pick<Place, 'dataDir'>): string {
   return `${PATH_FORMAT} ${realPath(dataDir)}\n`;
 }
 
-/** The directory that the marker was written for, if that is not the configured one. A marker without a path covers that one. */
+async function currentDirectory(options: Place, mayBeReplaced: boolean): Promise<MarkedDirectory> {
+  return { path: pathText(options), identity: await identityOf(options.dataDir, mayBeReplaced) };
+}
+
+async function markedDirectory(options: Pick<Place, 'stateDir'>): Promise<MarkedDirectory> {
+  return { path: await readIfPresent(markedPathOf(options)), identity: await readIfPresent(markedIdentityOf(options)) };
+}
+
+/**
+ * The path that the marker was written for, if the configured directory is another one. It may have the same path, for example
+ * if a disk was mounted there. A marker without a path covers the configured directory.
+ */
 export async function otherMarkedDirectory(options: Pick<Place, 'dataDir' | 'stateDir'>): Promise<string | undefined> {
-  const text = await readIfPresent(markedPathOf(options));
-  if (text === undefined || text === pathText(options) || !(await exists(markOf(options)))) return undefined;
-  const marked = text.replace(`${PATH_FORMAT} `, '').replace(/\n$/, '');
-  // The copy may have moved to a larger disk behind a link. Without pg_wal, the link may lead to unrelated files.
-  const hasMoved = realPath(marked) === realPath(options.dataDir) && (await exists(join(marked, 'pg_wal')));
-  return hasMoved ? undefined : marked;
+  const { path, identity } = await markedDirectory(options);
+  if (path === undefined || !(await exists(markOf(options)))) return undefined;
+  const marked = path.replace(`${PATH_FORMAT} `, '').replace(/\n$/, '');
+  if (realPath(marked) !== realPath(options.dataDir)) return marked;
+  // A cluster is recognized by its control file, wherever it has moved. See isMarkOutdated.
+  if (await exists(join(options.dataDir, CONTROL_FILE))) return undefined;
+  const isSame = identity === undefined ? path === pathText(options) : await hasIdentity(options.dataDir, identity);
+  return isSame ? undefined : marked;
 }
 
 export type CopyMark =
@@ -127,7 +155,7 @@ export async function copyMark(options: Place): Promise<CopyMark | undefined> {
 }
 
 async function controlDigest({ dataDir }: Place): Promise<string | undefined> {
-  const path = join(dataDir, 'global/pg_control');
+  const path = join(dataDir, CONTROL_FILE);
   if (!(await exists(path))) return undefined;
   return `sha256-v1 ${createHash('sha256')
     .update(await readFile(path))
@@ -138,6 +166,7 @@ export async function clearUnfinished(options: Pick<PostgresOptions, 'stateDir'>
   await removeFile(markOf(options));
   await removeFile(coveredOf(options));
   await removeFile(markedPathOf(options));
+  await removeFile(markedIdentityOf(options));
 }
 
 /** The interrupted work, if any. */
@@ -167,4 +196,8 @@ function coveredOf(options: Pick<PostgresOptions, 'stateDir'>): string {
 
 function markedPathOf(options: Pick<PostgresOptions, 'stateDir'>): string {
   return `${markOf(options)}-path`;
+}
+
+function markedIdentityOf(options: Pick<PostgresOptions, 'stateDir'>): string {
+  return `${markOf(options)}-identity`;
 }

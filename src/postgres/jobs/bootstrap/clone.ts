@@ -41,7 +41,7 @@ import {
   prepareFilledDirectory,
 } from '../../access/data/prepare-directory.ts';
 import { releaseKeptData } from '../directories/set-aside.ts';
-import { keepUnknownFiles } from '../directories/unknown-files.ts';
+import { assertMarkedDirectory, keepUnknownFiles } from '../directories/unknown-files.ts';
 import { accessProblem } from '../../access/sql/access-problem.ts';
 import { assertNotCancelled, assertStopped, type JobContext, tool } from '../context/job-context.ts';
 import { type ToolLogin, withToolLogin } from '../context/tool-login.ts';
@@ -126,8 +126,9 @@ async function prepareFor(
   if (keepsData) {
     if ((await keptData(options)) === undefined) await markKept(options, { work: 'clone' });
   } else {
-    if (from !== undefined) await noteTablespaces(context, from);
-    await markUnfinished(options, 'clone');
+    const isByUserProgram = method !== 'basebackup';
+    if (from !== undefined) await noteTablespaces(context, from, isByUserProgram);
+    await markUnfinished(options, 'clone', { isByUserProgram });
   }
   return dirs;
 }
@@ -236,6 +237,7 @@ async function entriesIfPresent(path: string): Promise<readonly string[] | undef
  */
 async function removePartialClone(context: JobContext, before: readonly string[] | undefined): Promise<void> {
   await killDataWriters(context);
+  await assertMarkedDirectory(context.options);
   await emptyDirectory(context.options.dataDir, (name) => before?.includes(name) === true);
   if (before === undefined) await rmdir(context.options.dataDir).catch(() => undefined);
   await emptyTablespaces(context.options);

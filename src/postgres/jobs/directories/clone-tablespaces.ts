@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { FollowTarget } from '../../../core/model/job.ts';
 import { isEmptyDirectory } from '../../access/data/data-directory.ts';
+import { hasIdentity, identityOf } from '../../access/data/directory-identity.ts';
 import { atMost, type Deadline } from '../../../system/deadline.ts';
 import { isForeignEntry } from '../../disk/look.ts';
 import { reasonOf } from '../../access/base/job-failure.ts';
@@ -17,14 +18,18 @@ import { removeTree } from '../../../system/file-tree.ts';
 const ASK_MS = 5_000;
 const DIRECTORIES_FILE = 'clone-tablespaces';
 const ENTRIES_FILE = 'clone-entries.json';
-const ENTRIES = storedFile({ version: 1, schema: z.object({ names: z.array(z.string()) }), ifUnreadable: 'ignore' });
+const ENTRIES = storedFile({
+  version: 1,
+  schema: z.object({ names: z.array(z.string()), identities: z.record(z.string(), z.string()).optional() }),
+  ifUnreadable: 'ignore',
+});
 
 /**
  * Records which WAL and tablespace directories are empty before a clone fills them. An interrupted clone leaves files
  * there that no link in the data directory points to yet, and they would block every later clone. It also records the names at the
  * top of the source's data directory, because the clone copies all of them.
  */
-export async function noteTablespaces(context: JobContext, from: FollowTarget): Promise<void> {
+export async function noteTablespaces(context: JobContext, from: FollowTarget, isByUserProgram = false): Promise<void> {
   const { options, deadline } = context;
   const { tablespaces, entries } = await layoutAt(options, from, deadline).catch((error: unknown) => {
     options.note?.(`could not list the tablespaces of ${from.member}: ${reasonOf(error)}`, 'WARNING');
@@ -34,9 +39,11 @@ export async function noteTablespaces(context: JobContext, from: FollowTarget): 
   await clearStaleDirectories(context, wal, tablespaces);
   const empty: string[] = [];
   for (const path of [...wal, ...tablespaces]) if (await isEmptyDirectory(path)) empty.push(path);
-  await writeDirectories(options, empty);
+  const identities: Record<string, string> = {};
+  for (const path of empty) identities[path] = await identityOf(path, isByUserProgram);
   await ensureDirectory(options.stateDir, options.runAs);
-  await ENTRIES.write(join(options.stateDir, ENTRIES_FILE), { names: entries }, options.runAs);
+  await ENTRIES.write(join(options.stateDir, ENTRIES_FILE), { names: entries, identities }, options.runAs);
+  await writeDirectories(options, empty);
 }
 
 /** Removes a directory from the list, because it turned out to hold files that the clone did not write. */
@@ -106,9 +113,16 @@ function valuesOf(args: readonly string[], name: string): readonly string[] {
   });
 }
 
+/** Leaves out a path at which there is another directory by now. */
 export async function notedDirectories({ stateDir }: PostgresOptions): Promise<readonly string[]> {
   const text = await readIfPresent(join(stateDir, DIRECTORIES_FILE));
-  return (text ?? '').split('\0').filter((path) => path.startsWith('/'));
+  const { identities = {} } = (await ENTRIES.read(join(stateDir, ENTRIES_FILE))) ?? {};
+  const paths: string[] = [];
+  for (const path of (text ?? '').split('\0').filter((each) => each.startsWith('/'))) {
+    const identity = identities[path];
+    if (identity === undefined || (await hasIdentity(path, identity))) paths.push(path);
+  }
+  return paths;
 }
 
 /** The names at the top of the source's data directory when the clone began. */

@@ -43,7 +43,7 @@ import type { Deadline } from '../../../system/deadline.ts';
 import type { Shortage } from '../../../system/disk-space.ts';
 import { doesSourceAnswer, shortageBeside } from './clone-space.ts';
 import { assertBelowLimit, namesOf, noteLeftovers, removeInterruptedClones } from './earlier-copies.ts';
-import { keepUnknownFiles } from './unknown-files.ts';
+import { assertMarkedDirectory, keepUnknownFiles } from './unknown-files.ts';
 import { keepBacklog } from '../archiving/backlog-archiver.ts';
 
 type SetAside = Extract<Job, { kind: 'setAside' }>;
@@ -155,6 +155,7 @@ function noSpace({ scope, memberName }: PostgresOptions, shortage: Shortage, rec
 export async function releaseKeptData(context: JobContext, from?: FollowTarget): Promise<void> {
   const kept = await keptData(context.options);
   if (kept === undefined) return;
+  await assertMarkedDirectory(context.options);
   if (await isMarkOutdated(context.options)) return keepUnknownData(context);
   await makeRoom(context, kept, await doesSourceAnswer(context, from));
   await clearDataDirectory(context, kept);

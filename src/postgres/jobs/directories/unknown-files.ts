@@ -4,10 +4,11 @@ import { join } from 'node:path';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { fileTime } from '../../../system/file-time.ts';
 import { JobFailure } from '../../access/base/job-failure.ts';
+import type { PostgresOptions } from '../../access/base/options.ts';
 import { withHint } from '../../access/base/problems.ts';
 import { isEmptyDirectory } from '../../access/data/data-directory.ts';
 import { beginRelocation, finishRelocation, planRelocation } from '../../access/data/relocate.ts';
-import { type CopyMark, copyMark } from '../../access/data/unfinished-mark.ts';
+import { type CopyMark, copyMark, otherMarkedDirectory } from '../../access/data/unfinished-mark.ts';
 import { realPath } from '../../access/processes/find-postmaster.ts';
 import { isForeignEntry } from '../../disk/look.ts';
 import type { JobContext } from '../context/job-context.ts';
@@ -25,9 +26,17 @@ const IN_DATA_DIRECTORY = [
 const IN_LINKED_DIRECTORY = [/^PG_\d+_\d+$/, /^([0-9A-F]{8,24}(\..+)?|archive_status|summaries)$/];
 const NAMES_SHOWN = 5;
 
+/** Throws if the data directory has files, and is not the one that the marker was written for. */
+export async function assertMarkedDirectory(options: PostgresOptions): Promise<void> {
+  const { dataDir, stateDir } = options;
+  if ((await otherMarkedDirectory(options)) !== undefined && !(await isEmptyDirectory(dataDir)))
+    throw new JobFailure(POSTGRES_ERRORS.otherDirectory({ dataDir, stateDir }));
+}
+
 /** Moves everything that the marked copy cannot have written out of its directories. Throws if there is no room to keep that. */
 export async function keepUnknownFiles(context: JobContext): Promise<void> {
   const { options } = context;
+  await assertMarkedDirectory(options);
   const mark = await copyMark(options);
   if (mark === undefined) return;
   const dataDir = realPath(options.dataDir);
