@@ -538,6 +538,11 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   outdated_binary: facts({ outdated_programs: [{ program: 'etcd', path: '/etcd' }] }),
   foreign_timeline: { backup: problems(BACKUP_ERRORS.foreignTimeline) },
   archive_held: { backup: problems(BACKUP_ERRORS.archiveHeld) },
+  archiving_off: {
+    backup: {
+      members: [{ name: 'a', problem: BACKUP_ERRORS.ownArchiving({ setting: 'archive_command', source: 'a file' }) }],
+    },
+  },
   archive_gap: {
     backup: { ...problems(BACKUP_ERRORS.walMissing), listing: { ...LISTING, gaps: [{ is_covered: false } as never] } },
   },

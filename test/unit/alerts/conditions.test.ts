@@ -302,6 +302,8 @@ describe('backups', () => {
   const failed: RunRecord = { ok: false, member: 'a', started_at: '', finished_at: '', duration_ms: 1 };
   const alertsOf = (status: Partial<BackupStatus>, backupsOnForMs: number): string[] =>
     keysOf(verdictFor({ backup: { ...emptyStatus('a'), listing, ...status }, backupsOnForMs }, { backup_age: '24h' }));
+  const own = BACKUP_ERRORS.ownArchiving({ setting: 'archive_command', source: 'postgresql.auto.conf on a' });
+  const overridden = { member: 'a', members: [{ name: 'a', problem: own }], problems: [own] };
   const unready = { listing: null, problems: [BACKUP_ERRORS.restartPending({ scope: 'c', member: 'a' })] };
 
   test('a first backup that a switchover has cancelled is still awaited, for a limited time', () => {
@@ -326,6 +328,12 @@ describe('backups', () => {
       },
       ['archive_held/', 'expiry_failing/'],
     ],
+    [
+      'another archive_command after a backup',
+      { last_backup: backup('2030-01-10T00:00:00Z'), ...overridden },
+      ['archiving_off/'],
+    ],
+    ['another archive_command before any backup', overridden, ['backup_too_old/']],
     ['a failed drill', { last_backup: backup('2030-01-10T00:00:00Z'), last_drill: failed }, ['drill_failed/']],
   ])('%s', (_, status, expected) => {
     expect(alertsOf(status, 300_000)).toEqual(expected);

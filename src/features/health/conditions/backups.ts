@@ -26,6 +26,13 @@ export const BACKUP_CONDITIONS = {
     hint: 'run "kornakctl backup take-over" if the source is stopped, or else choose a new stanza; "kornakctl doctor" says how',
     detect: ofBackups((status) => reported(status, archiveHeld)),
   },
+  archiving_off: {
+    ...BACKUP,
+    title: 'archiving turned off',
+    severity: 'critical',
+    hint: 'remove the setting that the alert names, reload PostgreSQL, and take a backup',
+    detect: ofBackups(overriddenArchiving),
+  },
   archive_gap: {
     ...BACKUP,
     title: 'gap in the WAL archive',
@@ -142,7 +149,7 @@ export const BACKUP_CONDITIONS = {
     title: 'backup problem',
     severity: 'warning',
     quiet: 'covered',
-    coveredBy: ['archiving_failing', 'archive_gap', 'backup_too_old', 'verify_failed'],
+    coveredBy: ['archiving_failing', 'archiving_off', 'archive_gap', 'backup_too_old', 'verify_failed'],
     detect: ofBackups((status) =>
       status.problems.map((problem) => {
         const shown = problem.code === noBackup.code && isNew(status) ? { ...problem, ...FIRST_BACKUP } : problem;
@@ -243,6 +250,18 @@ function reported({ problems }: BackupStatus, ...errors: readonly { readonly cod
   return problems
     .filter(({ code }) => errors.some((it) => it.code === code))
     .map((problem) => ({ summary: problem.message, problem }));
+}
+
+/** Before the first backup, another archive_command is the user's own setup. After it, the cluster has lost its backups. */
+function overriddenArchiving(status: BackupStatus, { backup }: Snapshot): Found | undefined {
+  if (backup === 'off' || status === backup?.second) return [];
+  const problem = status.members.find(({ name }) => name === status.member)?.problem;
+  if (problem?.code !== BACKUP_ERRORS.ownArchiving.code) return [];
+  if (status.last_backup === null) return status.listing === null ? undefined : [];
+  const hint =
+    'remove that setting, with ALTER SYSTEM RESET if it is in postgresql.auto.conf, and reload PostgreSQL; ' +
+    'then run "kornakctl backup create", because the archive may have a gap';
+  return [{ summary: `archiving is turned off: ${problem.message}`, problem, hint }];
 }
 
 function receivesNoWal({ suspension, archive }: BackupStatus): boolean {
