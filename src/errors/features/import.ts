@@ -91,6 +91,11 @@ export const IMPORT_ERRORS = {
     message: 'the copy differs from the source: {tables}',
     hint: 'do not use the copy; run "kornakctl import --abort" if it follows the source, and import again',
   }),
+  generatedDiffers: defineError({
+    code: 'KN0382',
+    message: 'these generated columns have other values here than at the source: {columns}',
+    hint: 'the copy computes them again; if their function relies on the search path, give it SET search_path at the source, and import again; if the values at the source are outdated, or a newer PostgreSQL computes others, accept the new ones with {options}',
+  }),
   schemaChanged: defineError({
     code: 'KN0368',
     message: "the source's schema has changed since the import began: {objects}",

@@ -29,7 +29,7 @@ export const importCommand = command('import [cluster]', {
     '--abort': step('abort', 'remove an unfinished import, here and at the source'),
     '--cleanup': step('cleanup', 'after --finish: report late writes at the source, and drop its slot'),
     '--accept-missing <name>': repeated(
-      'go on although data of this relation, or skipped data in this schema, is missing here',
+      'go on although this relation or generated column differs here, or skipped data in this schema is missing',
     ),
     '--discard-late-writes': 'with --cleanup: drop the slot although the source was written to',
     '--without-source': 'with --abort or --cleanup: do not contact the source',

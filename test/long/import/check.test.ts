@@ -96,6 +96,21 @@ describeVersions([18], 'PostgreSQL %i', (version) => {
     expect(await finishImport(target, SHOP)).toMatchObject({ compared: { tables: 6, rows: 55, sequences: 1 } });
   }, 900_000);
 
+  test('a generated column that gets other values is named, and can be accepted by itself', async () => {
+    const { hosted, server, target } = await serversWithExtension(
+      version,
+      `create function gross(int) returns int immutable language sql as 'select $1 * 2';
+      create table prices (hash int primary key, "Gross" int generated always as (gross(hash)) stored,
+        twice int generated always as (hash * 2) stored); insert into prices values (1), (2);
+      create or replace function gross(int) returns int immutable language sql as 'select (3 - $1) * 2'`,
+    );
+    await expect(startImport(target, requestFor(hosted))).rejects.toMatchObject({
+      problem: { code: ERRORS.generatedDiffers.code, message: expect.stringMatching(/: public.prices."Gross"$/) },
+    });
+    await startImport(target, requestFor(hosted, { accept_missing: ['public.prices."Gross"'] }));
+    expect(await server.sql('select "Gross" as value from prices where hash = 1', 'shop')).toBe('4');
+  });
+
   test('a table is compared again after a change that does not replicate', async () => {
     const { hosted, server, target } = await serversWithExtension(version, LARGE);
     await startImport(target, requestFor(hosted, { follow: true }));

@@ -19,6 +19,7 @@ const ORDERS: Relation = {
   extension: null,
   filter: null,
   columns: ['id'],
+  generated: ['gross', 'words'].map((column) => ({ column, name: `public.orders.${column}` })),
   bytes: 8192,
   isReadable: true,
   file: '1',
@@ -36,13 +37,29 @@ test('a relation that nothing has compared counts as lost', () => {
 });
 
 test("a faulty copy is accepted only by the table's own name", () => {
-  const findings = [judgeRows({ theirs: ORDERS, ours: ORDERS }, '2:5', '1:3')];
+  const findings = [judgeRows({ theirs: ORDERS, ours: ORDERS }, { checksum: '2:5' }, { checksum: '1:3' })];
   expect([codesOf(findings, 'public'), codesOf(findings, 'public.orders')]).toEqual([[ERRORS.differs.code], []]);
+});
+
+test("a generated column's name accepts a difference in that column alone", () => {
+  const source = { checksum: '2:5', generated: { gross: '1', words: '1' } };
+  const codes = (found: object, ...accepted: string[]) =>
+    codesOf([judgeRows({ theirs: ORDERS, ours: ORDERS }, source, { ...source, ...found })], ...accepted);
+  const gross = { generated: { gross: '2', words: '1' } };
+  expect(codes({})).toEqual([]);
+  expect(codes(gross)).toEqual([ERRORS.generatedDiffers.code]);
+  expect(codes(gross, 'public.orders.gross')).toEqual([]);
+  expect(codes({ generated: { gross: '2', words: '2' } }, 'public.orders.gross')).toEqual([
+    ERRORS.generatedDiffers.code,
+  ]);
+  expect(codes({ ...gross, checksum: '2:6' }, 'public.orders.gross')).toEqual([ERRORS.differs.code]);
 });
 
 test("an extension's built-in rows may differ only between its versions", () => {
   const of = (version: string): Relation => ({ ...ORDERS, isBuiltIn: true, extension: { name: 'postgis', version } });
-  const judged = ['3.3', '3.5'].map((version) => judgeRows({ theirs: of('3.3'), ours: of(version) }, '2:5', '2:6'));
+  const judged = ['3.3', '3.5'].map((version) =>
+    judgeRows({ theirs: of('3.3'), ours: of(version) }, { checksum: '2:5' }, { checksum: '2:6' }),
+  );
   expect(judged).toMatchObject([{ isLoss: true }, { isLoss: false, state: 'different' }]);
 });
 

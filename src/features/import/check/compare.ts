@@ -5,7 +5,7 @@ import { atSource } from '../source/session.ts';
 import { asOwner } from '../staging/staging.ts';
 import { inParallel } from '../target.ts';
 import { byKey, holdsRows, readInventory, type Relation } from './inventory.ts';
-import { checksumOf, countRows } from './measure.ts';
+import { checksumsOf, countRows } from './measure.ts';
 import {
   type Choices,
   type RelationFinding,
@@ -57,7 +57,7 @@ export async function compareRows(
     copy.progress({ phase: 'comparing rows', detail: table.name, fraction: findings.length / pairs.length });
     if (obstacleOf(pair) !== undefined) return describeUncompared(copy, source, pair);
     if (!(await align(source, here, table))) return undefined;
-    const [theirs, ours] = await Promise.all([checksumOf(source, table, request), checksumOf(here, table, request)]);
+    const [theirs, ours] = await Promise.all([checksumsOf(source, table, request), checksumsOf(here, table, request)]);
     await Promise.all([source('COMMIT'), here('COMMIT')]);
     return { ...judgeRows(pair, theirs, ours), stamp: stampOf(pair) };
   };

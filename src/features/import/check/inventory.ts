@@ -18,6 +18,8 @@ export interface Relation {
   readonly isBuiltIn?: true;
   /** Without generated columns. */
   readonly columns: readonly string[];
+  /** The stored generated columns, which the copy computes again. `name` is qualified and quoted for SQL. */
+  readonly generated: readonly { readonly column: string; readonly name: string }[];
   /** Without indexes. */
   readonly bytes: number;
   readonly isReadable: boolean;
@@ -42,6 +44,8 @@ const RELATIONS = `
     extcondition[array_position(extconfig, c.oid)] as filter,
     array(select attname from pg_attribute where attrelid = c.oid and attnum > 0 and not attisdropped and attgenerated = ''
       order by attnum) as columns,
+    array(select json_build_object('column', attname, 'name', format('%I.%I.%I', nspname, relname, attname)) from pg_attribute
+      where attrelid = c.oid and not attisdropped and attgenerated = 's' order by attnum) as generated,
     case when c.oid in (select relation from pg_locks where mode = 'AccessExclusiveLock')
       then greatest(relpages, 1) * current_setting('block_size')::bigint
       else coalesce(pg_relation_size(c.oid), 0) + coalesce(pg_relation_size(nullif(reltoastrelid, 0)), 0) end as bytes,
@@ -53,7 +57,7 @@ const RELATIONS = `
     left join pg_extension x on x.oid = refobjid
   where relkind in ('r', 'm', 'S') and relpersistence <> 't' and c.oid >= 16384 and nspname !~ '^(information_schema|${OWN_SCHEMAS})$'
   union all
-  select 'large objects', 'large objects', 'pg_catalog', 'large_objects', null, null, '{}', pg_relation_size(c.oid), true, count::text, ${WRITES}
+  select 'large objects', 'large objects', 'pg_catalog', 'large_objects', null, null, '{}', '{}', pg_relation_size(c.oid), true, count::text, ${WRITES}
   from pg_class c, (select count(*) from pg_largeobject_metadata) objects where c.oid = 'pg_largeobject'::regclass and count > 0
   order by bytes desc, key`;
 

@@ -31,16 +31,38 @@ function rowsOf({ name, filter, isBuiltIn }: Relation): string {
     : declared;
 }
 
-/** Returns ROWS:SUM, with the sum of the rows' hashes. With another locale, the two encodings may differ. */
-export async function checksumOf(query: Query, relation: Relation, { locale }: ImportRequest): Promise<string> {
-  const row = `row(${relation.columns.map(identifier).join(', ')})::text`;
-  const hash = locale === undefined ? `md5(${row})` : `md5(convert_to(${row}, 'UTF8'::name))`;
-  // With exact types, no overload in the search path of scanTable can win.
-  const select = `select count(*)::text || ':' || ${sumOf(hash)}::text as checksum from ${rowsOf(relation)}`;
-  const [found] = await (relation.kind === 'large_objects'
+export interface Checksums {
+  /** ROWS:SUM, with the sum of the rows' hashes. It leaves out generated columns. */
+  readonly checksum: string;
+  /** A sum for each generated column, by its name. */
+  readonly generated?: Readonly<Record<string, string>> | undefined;
+}
+
+/** Reads the relation once. With another locale, the two encodings may differ. */
+export async function checksumsOf(query: Query, relation: Relation, { locale }: ImportRequest): Promise<Checksums> {
+  const hashOf = (values: readonly string[]): string => {
+    const row = `row(${values.join(', ')})::text`;
+    return locale === undefined ? `md5(${row})` : `md5(convert_to(${row}, 'UTF8'::name))`;
+  };
+  const generated = relation.generated.map(({ column }, index) => ({ column, alias: `generated_${index}` }));
+  const values = [
+    `${hashOf(relation.columns.map(identifier))} as hash`,
+    ...generated.map(({ column, alias }) => `${identifier(column)} as ${alias}`),
+  ];
+  // With exact types, no overload in the search path of scanTable can win. The row's hash ties a generated value to its row.
+  const sums = [
+    `count(*)::text || ':' || ${sumOf('hash')}::text as checksum`,
+    ...generated.map(({ alias }) => `${sumOf(hashOf(['hash', alias]))}::text as ${alias}`),
+  ];
+  // OFFSET keeps the planner from computing the hash again for each sum.
+  const rows = `select ${values.join(', ')} from ${rowsOf(relation)} ${generated.length > 0 ? 'offset 0' : ''}`;
+  const [found = {}] = await (relation.kind === 'large_objects'
     ? query(LARGE_OBJECTS)
-    : scanTable(query, relation.name, select));
-  return String(found?.['checksum']);
+    : scanTable(query, relation.name, `select ${sums.join(', ')} from (${rows}) hashed`));
+  return {
+    checksum: String(found['checksum']),
+    generated: Object.fromEntries(generated.map(({ column, alias }) => [column, String(found[alias])])),
+  };
 }
 
 /** Undefined if the user may not read it, or if it stays locked. Call it outside a transaction. */

@@ -17,7 +17,9 @@ export async function previewSkipped(choices: Choices, source: Query): Promise<P
   const tables = all.filter((relation) => holdsRows(relation) && relation.bytes > 0 && !relation.isBuiltIn);
   const relations = tables.filter((table) => isOmitted(choices, table));
   const internal = tables.filter((it) => it.extension !== null && it.filter === null && !isOmitted(choices, it));
-  const known = new Set(all.flatMap(({ name, schema }) => [name, schema]));
+  const known = new Set(
+    all.flatMap(({ name, schema, generated }) => [name, schema, ...generated.map((it) => it.name)]),
+  );
   const findings: RelationFinding[] = [];
   for (const theirs of relations) findings.push(await describeUncompared(choices, source, { theirs, ours: undefined }));
   return {
@@ -33,7 +35,7 @@ export async function previewSkipped(choices: Choices, source: Query): Promise<P
         (choices.request.accept_missing ?? []).filter((name) => !known.has(name)),
         (names) =>
           IMPORT_ERRORS.usage({
-            reason: `--accept-missing takes SCHEMA or SCHEMA.NAME, and the source has no data in ${names}`,
+            reason: `--accept-missing takes SCHEMA, SCHEMA.NAME or a generated SCHEMA.TABLE.COLUMN, and the source has no data in ${names}`,
           }),
       ),
       ...problemsOf(choices, { relations, findings, durationMs: 0 }),

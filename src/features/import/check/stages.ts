@@ -8,7 +8,7 @@ import { atSource } from '../source/session.ts';
 import { asOwner } from '../staging/staging.ts';
 import { compareRows, inSnapshot, localStamp, pairsOf } from './compare.ts';
 import { byKey, holdsRows, readInventory, type Relation } from './inventory.ts';
-import { checksumOf, countRows, nextValues } from './measure.ts';
+import { checksumsOf, countRows, nextValues } from './measure.ts';
 import {
   type Check,
   type RelationFinding,
@@ -120,12 +120,12 @@ async function compareWritten(
   const [found, findings] = [byKey(earlier), [] as RelationFinding[]];
   for (const pair of pairs) {
     const { theirs, ours } = pair;
-    const { checksum, stamp, source_rows: sourceRows } = found.get(theirs.key) ?? {};
+    const { checksum, sums: generated, stamp, source_rows: sourceRows } = found.get(theirs.key) ?? {};
     if (checksum === undefined) continue;
     if (ours === undefined) findings.push(judgeUncompared(copy, pair, sourceRows));
     else if (stamp !== undefined && stamp !== localStamp(pair)) {
       await here(`BEGIN; ${ours.isReadable ? '' : `ALTER TABLE ONLY ${ours.name} NO FORCE ROW LEVEL SECURITY`}`);
-      findings.push(judgeRows(pair, checksum, await checksumOf(here, theirs, copy.request)));
+      findings.push(judgeRows(pair, { checksum, generated }, await checksumsOf(here, theirs, copy.request)));
       await here('ROLLBACK');
     }
   }

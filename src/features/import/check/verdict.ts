@@ -7,6 +7,7 @@ import { shellCommand } from '../../../system/shell-quote.ts';
 import type { Compared, ImportRequest, Unequal } from '../api.ts';
 import { ifAny } from '../lists.ts';
 import { byKey, holdsRows, type Relation } from './inventory.ts';
+import type { Checksums } from './measure.ts';
 
 /** What was found about one relation. */
 export interface RelationFinding extends Pick<Unequal, 'rows' | 'source_rows' | 'detail'> {
@@ -16,6 +17,10 @@ export interface RelationFinding extends Pick<Unequal, 'rows' | 'source_rows' | 
   readonly isLoss: boolean;
   /** The source's checksum. */
   readonly checksum?: string;
+  /** The source's sums of the generated columns. */
+  readonly sums?: Checksums['generated'];
+  /** The qualified names of the generated columns that differ, if nothing else does. */
+  readonly recomputed?: readonly string[];
   /** The finding holds for as long as the relation has this stamp. */
   readonly stamp?: string | undefined;
 }
@@ -65,9 +70,10 @@ export function isExcluded({ request, survey }: Choices, { name, schema, extensi
 }
 
 /** A schema's name accepts only what is skipped in it, so that it cannot hide a faulty copy of another table. */
-function isAccepted(choices: Choices, relation: Relation): boolean {
+function isAccepted(choices: Choices, relation: Relation & RelationFinding): boolean {
   const names = choices.request.accept_missing ?? [];
   if (isExcluded(choices, relation) || names.includes(relation.name)) return true;
+  if (relation.recomputed?.every((name) => names.includes(name)) === true) return true;
   return names.includes(relation.schema) && isSkipped(choices, relation);
 }
 
@@ -77,7 +83,10 @@ export function obstacleOf({ theirs, ours }: Pair): string | undefined {
   if (theirs.kind === 'materialized_view') return undefined;
   if (!theirs.isReadable) return 'the user may not read it at the source';
   if (!ours.isReadable) return 'the owner may not read it here';
-  return theirs.columns.every((name) => ours.columns.includes(name)) ? undefined : 'it has other columns here';
+  const hasColumns =
+    theirs.columns.every((name) => ours.columns.includes(name)) &&
+    theirs.generated.every(({ column }) => ours.generated.some((it) => it.column === column));
+  return hasColumns ? undefined : 'it has other columns here';
 }
 
 /** For a pair that has an obstacle. Of what is skipped, only rows count as a loss. */
@@ -93,10 +102,16 @@ export function judgeUncompared(choices: Choices, pair: Pair, sourceRows: number
 }
 
 /** The rows that come with an extension, such as PostGIS's coordinate systems, may differ between its versions. */
-export function judgeRows({ theirs, ours }: Pair, checksum: string, found: string): RelationFinding {
-  const [expected, rows] = [Number.parseInt(checksum, 10), Number.parseInt(found, 10)];
-  const known = { key: theirs.key, checksum, rows, source_rows: expected };
-  if (checksum === found) return { ...known, state: 'equal', isLoss: false, detail: '' };
+export function judgeRows({ theirs, ours }: Pair, source: Checksums, found: Checksums): RelationFinding {
+  const expected = Number.parseInt(source.checksum, 10);
+  const rows = Number.parseInt(found.checksum, 10);
+  const known = { key: theirs.key, checksum: source.checksum, sums: source.generated, rows, source_rows: expected };
+  if (source.checksum === found.checksum) {
+    const other = theirs.generated.filter(({ column }) => source.generated?.[column] !== found.generated?.[column]);
+    if (other.length === 0) return { ...known, state: 'equal', isLoss: false, detail: '' };
+    const detail = `other generated values in ${other.map(({ column }) => column).join(', ')}`;
+    return { ...known, state: 'different', isLoss: true, detail, recomputed: other.map(({ name }) => name) };
+  }
   const detail = rows === expected ? 'other values' : `${rows} rows instead of ${expected}`;
   if (!theirs.isBuiltIn) return { ...known, state: 'different', isLoss: true, detail };
   const isLoss = theirs.extension?.version === ours?.extension?.version;
@@ -138,13 +153,20 @@ export function problemsOf(choices: Choices, check: Check): readonly Problem[] {
   const lost = entriesOf(check).filter((entry) => entry.isLoss && !isAccepted(choices, entry));
   const skipped = lost.filter((entry) => isSkipped(choices, entry));
   const emptied = lost.filter((entry) => entry.state === 'refreshed' && !skipped.includes(entry));
-  const faulty = lost.filter((entry) => entry.state !== 'refreshed' && !skipped.includes(entry));
+  const faulty = lost.filter((entry) => entry.state !== 'refreshed' && !skipped.includes(entry) && !entry.recomputed);
+  const recomputed = lost.flatMap((entry) => (skipped.includes(entry) ? [] : (entry.recomputed ?? [])));
   const nameOf = ({ name, schema }: Relation): string =>
     choices.survey.signature.omittedSchemas.includes(schema) ? schema : name;
   const options = (entries: readonly Relation[]): string =>
     [...new Set(entries.map((entry) => shellCommand('--accept-missing', nameOf(entry))))].join(' ');
   return [
     ...ifAny(faulty.map(unequalText), (tables) => IMPORT_ERRORS.differs({ tables })),
+    ...ifAny(recomputed, (columns) =>
+      IMPORT_ERRORS.generatedDiffers({
+        columns,
+        options: recomputed.map((name) => shellCommand('--accept-missing', name)).join(' '),
+      }),
+    ),
     ...ifAny(skipped.map(unequalText), (objects) => IMPORT_ERRORS.notCopied({ objects, options: options(skipped) })),
     ...ifAny(emptied.map(unequalText), (views) => IMPORT_ERRORS.viewEmptied({ views, options: options(emptied) })),
   ];

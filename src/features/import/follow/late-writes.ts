@@ -3,7 +3,7 @@ import { pause } from '../../../system/deadline.ts';
 import type { Query } from '../../feature.ts';
 import { errorText, selectRows } from '../../query.ts';
 import { byKey, readInventory, WRITES } from '../check/inventory.ts';
-import { checksumOf } from '../check/measure.ts';
+import { checksumsOf } from '../check/measure.ts';
 import type { Copy } from '../copy/tables.ts';
 import type { ImportRecord } from '../record.ts';
 import { changedObjects, readChange } from '../source/signature.ts';
@@ -79,7 +79,7 @@ async function changedTables(
   const found: string[] = [];
   for (const table of tables) {
     const checksum = checksums[table.name];
-    if (checksum !== undefined && checksum !== (await checksumOf(source, table, request)))
+    if (checksum !== undefined && checksum !== (await checksumsOf(source, table, request)).checksum)
       found.push(`${table.name} (other rows)`);
     if ((checksum ?? compared) === undefined && table.bytes > 0 && !published.has(table.key))
       found.push(`${table.name} (neither replicated nor copied by the finish)`);
