@@ -96,6 +96,11 @@ export const DUMP_ERRORS = {
     message: '{outcome}, but these indexes or materialized views are incomplete:{objects}',
     hint: 'the rows, constraints and rights are loaded, so do not repeat the command; fix each cause, and run these statements in that database, with the search_path of the application',
   }),
+  doubtful: defineError({
+    code: 'KN0322',
+    message: "{outcome}, but some values may differ from the original's:{objects}",
+    hint: 'the data is restored, so do not repeat the command; check those objects before you use it; to avoid a guess in later dumps, give the function SET search_path in the original',
+  }),
   outcomeUnknown: defineError({
     code: 'KN0321',
     message: '{what} may or may not have been restored: {detail}',

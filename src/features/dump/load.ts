@@ -1,10 +1,9 @@
 // Loads a dump with the steps of an import. An import asks its source about settings, functions and views; here, the dump must say.
 import { storeSettings, readSessionSettings } from '../import/adapt/settings.ts';
-import { ifAny } from '../import/lists.ts';
 import { type Archive, except, LARGE_OBJECTS, readArchive } from '../import/load/archive.ts';
 import { inLevels } from '../import/load/named-objects.ts';
-import type { FixedPath } from '../import/load/path-guesses.ts';
-import { guessNotes, lastingNotes } from '../import/load/path-notes.ts';
+import type { FixedPath, Guess } from '../import/load/path-guesses.ts';
+import { lastingNotes } from '../import/load/path-notes.ts';
 import { type Load, restoreInParallel, restoreLargeObjects } from '../import/load/run.ts';
 import {
   fixPaths,
@@ -20,6 +19,7 @@ import { refreshViews } from '../import/load/views.ts';
 import { asSuperuser, inParallel, type LoadTarget } from '../import/target.ts';
 import type { Query } from '../feature.ts';
 import { selectRow } from '../query.ts';
+import { filterDoubts, guessDoubts } from './doubts.ts';
 import { dropChecks } from './exclusions/checks.ts';
 import { type Exclusions, exclusionsOf } from './exclusions/choose.ts';
 import { usageError } from './request.ts';
@@ -39,6 +39,8 @@ export interface OpenDump extends Archive {
 export interface Outcome {
   readonly notes: readonly string[];
   readonly unfinished: readonly Unfinished[];
+  /** Why some values may differ from the original's. */
+  readonly doubts?: readonly string[] | undefined;
 }
 
 export interface Loaded extends Outcome {
@@ -53,14 +55,6 @@ export interface Restored extends Outcome {
 
 export const JOBS = 2;
 const READS_LARGE_OBJECT = /\b(lo_get|lo_open|pg_largeobject)/i;
-
-/** The filled materialized views that read a table whose policies bind the reader. What their functions read is unknown. */
-const FILTERED_VIEWS = `with recursive reads(view, relation, reader) as (
-    select oid, oid, relowner from pg_class where relkind = 'm' and relispopulated
-    union select view, refobjid, relowner from reads join pg_class c on c.oid = relation join pg_rewrite w on ev_class = c.oid
-      join pg_depend on classid = w.tableoid and objid = w.oid and refclassid = c.tableoid)
-  select distinct view::regclass::text as name from reads join pg_class c on c.oid = relation join pg_roles r on r.oid = reader
-  where relrowsecurity and not (rolsuper or rolbypassrls) and (relforcerowsecurity or not pg_has_role(reader, relowner, 'usage')) order by 1`;
 
 export async function openDump(
   target: LoadTarget,
@@ -130,35 +124,38 @@ export async function loadArchive(load: Load, dump: OpenDump, settings: CarriedS
   const loading = await prepareForRows(load, dump);
   const refused = await storeSettings(target, database, settings.carried);
   await loadRows(load);
-  let aboutPaths: readonly string[] = [];
+  let paths: SettledPaths = { lasting: [], guesses: [] };
   const unfinished = await completeTables(load, async () => {
-    aboutPaths = await settlePaths(load, dump, loading);
+    paths = await settlePaths(load, dump, loading);
   });
   const views = entries.flatMap(({ type, sql }) => (type === 'MATERIALIZED VIEW DATA' ? viewsIn(sql) : []));
-  return { views, unfinished, notes: [...aboutPaths, ...settings.notes, ...refused] };
+  const doubts = await asSuperuser(target, (query) => guessDoubts(query, paths.guesses), database);
+  return { views, unfinished, doubts, notes: [...lastingNotes(paths.lasting), ...settings.notes, ...refused] };
 }
 
-/** Replaces the paths that the load needed with those that stay, and returns notes. */
+interface SettledPaths {
+  readonly lasting: readonly FixedPath[];
+  readonly guesses: readonly Guess[];
+}
+
+/** Replaces the paths that the load needed with those that stay. */
 async function settlePaths(
   { target, database }: Load,
   { settings, server }: OpenDump,
   loading: readonly FixedPath[],
-): Promise<readonly string[]> {
+): Promise<SettledPaths> {
   const [path, refreshes] = [functionPath(settings), server.version >= RESTRICTS_REFRESH_SINCE];
   await fixPaths(target, database, loading, resetStatement);
   const lasting = await asSuperuser(target, (query) => readFixedPaths(query, path, { refreshes }), database);
   const guesses = await asSuperuser(target, (query) => readGuesses(query, path, { loading, lasting }), database);
   await fixPaths(target, database, lasting);
-  return [...guessNotes(guesses), ...lastingNotes(lasting)];
+  return { lasting, guesses };
 }
 
 /** Run it once the views have their final owners, and those have their rights. */
 export async function fillViews(here: Query, { settings }: OpenDump, loaded: Loaded): Promise<Outcome> {
-  const unfilled = await refreshViews(here, loaded.views, settings.searchPath.join(', '));
-  const filtered = ifAny(
-    (await here(FILTERED_VIEWS)).map(({ name }) => String(name)),
-    (names) =>
-      `these materialized views have only the rows that row security shows to their owners in a new session: ${names}`,
-  );
-  return { unfinished: [...loaded.unfinished, ...unfilled], notes: [...loaded.notes, ...filtered] };
+  const path = settings.searchPath.join(', ');
+  const unfilled = await refreshViews(here, loaded.views, path);
+  const doubts = [...(loaded.doubts ?? []), ...(await filterDoubts(here, path))];
+  return { unfinished: [...loaded.unfinished, ...unfilled], notes: loaded.notes, doubts };
 }

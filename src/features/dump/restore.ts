@@ -24,6 +24,7 @@ import {
 } from './access.ts';
 import { type Job, loadScheduler, loadScratch, scratchLoad, settingsOf } from './as-dumped.ts';
 import { committing } from './commit.ts';
+import { assertNoDoubts } from './doubts.ts';
 import { withExclusionHint } from './exclusions/hint.ts';
 import { fillViews, loadArchive, type Loaded, openDump, type Outcome, type Restored } from './load.ts';
 import { grantLostPrivileges } from './lost-privileges.ts';
@@ -45,9 +46,9 @@ import { keptUsersNotes } from './users.ts';
 const UNKNOWN_RIGHTS =
   'only its owner and the roles that have objects or grants in it can connect; admit others with "kornakctl user create --access connect"';
 
-/** Also throws Refusal if the data was restored without some plain index or materialized view. */
+/** Also throws Refusal if the data was restored without some plain index or materialized view, or with values that are in doubt. */
 export async function restoreDump(context: Context, request: DumpRestoreRequest, task: Task): Promise<DumpRestored> {
-  const { unfinished, ...result } = await restoreData(context, withPlainName(request), task);
+  const { unfinished, doubts = [], ...result } = await restoreData(context, withPlainName(request), task);
   const { source, table, database, rows, created_roles: roles, notes } = result;
   const outcome = `restored ${source} as ${table === null ? '' : `table ${table} in `}database ${database}`;
   context.publish({
@@ -59,10 +60,9 @@ export async function restoreDump(context: Context, request: DumpRestoreRequest,
         (names) => `, without ${names}`,
       ).join(''),
   });
-  assertFinished(`${outcome} (rows: ${rows})`, unfinished, [
-    ...ifAny(roles, (names) => `created the roles ${names}`),
-    ...notes,
-  ]);
+  const allNotes = [...ifAny(roles, (names) => `created the roles ${names}`), ...notes];
+  assertFinished(`${outcome} (rows: ${rows})`, unfinished, [...doubts, ...allNotes]);
+  assertNoDoubts(`${outcome} (rows: ${rows})`, doubts, allNotes);
   return result;
 }
 
@@ -197,6 +197,7 @@ async function loadDatabase(job: Job): Promise<Restored> {
   return {
     rows,
     unfinished: loaded.unfinished,
+    doubts: loaded.doubts,
     notes: [
       ...(await restoreScheduler({ ...job, access })),
       ...owners,

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { importProblem } from '../../../src/features/import/start.ts';
 import { LEFTOVERS } from '../../support/imports.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
+import { doubtsIn } from '../../support/restore-doubts.ts';
 import { scratchDirectory } from '../../support/restores.ts';
 import { definitionsOf, startWithDatabase } from '../../support/round-trip.ts';
 
@@ -68,14 +69,19 @@ describeVersions([13, 15, 18], 'on PostgreSQL %i', (version) => {
   test('forced row security returns with its foreign keys, and a view that it filters is named', async () => {
     const secure = (table: string) => `alter table ${table} enable row level security, force row level security;
       create policy mine on ${table} using (team::text = current_setting('app.team', true))`;
-    const { as, notesOf } = await start(
+    const { as, restore, source } = await start(
       version,
       `create table teams (team int primary key); create table tasks (id serial primary key, team int references teams);
       insert into teams values (1), (2); insert into tasks (team) select n % 2 + 1 from generate_series(1, 60000) n;
-      ${secure('teams')}; ${secure('tasks')}; create materialized view open as table tasks`,
+      ${secure('teams')}; ${secure('tasks')}; create materialized view open as table tasks;
+      create function counted() returns bigint language plpgsql as 'begin return (select count(*) from tasks); end';
+      create function one() returns int language sql as 'select 1'; create table colors as select 1 as id;
+      alter table colors enable row level security, force row level security; create policy everyone on colors using (true);
+      create materialized view indirect as select counted(); create materialized view complete as select one(), id from colors`,
     );
     for (const request of COPIES) {
-      expect(await notesOf(request)).toMatch(/only the rows that row security shows.*public.open/);
+      const [doubt] = await restore({ ...source, ...request }).then(() => [], doubtsIn);
+      expect(doubt).toMatch(/only the rows that row security shows.*: public.indirect, public.open;/);
       const seen =
         "select (select count(*) from tasks where chosen is not null) as value from set_config('app.team', '1', false) chosen";
       expect(await as(request.owner ?? 'app', request.as, seen)).toBe('30000');

@@ -1,7 +1,8 @@
-// A search path that a restore adds changes no stored value, or the result names its function.
+// A search path that a restore adds changes no stored value, or the restore ends with an error that names its function.
 import { expect, test } from 'vitest';
 import { LEFTOVERS } from '../../support/imports.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
+import { doubtsIn } from '../../support/restore-doubts.ts';
 import { startWithDatabase } from '../../support/round-trip.ts';
 
 const COPIES = [{ as: 'copy' }, { as: 'staging', owner: 'stage' }];
@@ -16,8 +17,8 @@ async function start(version: number, statements: string) {
   await lab.as('app', 'shop', statements);
   const source = { dump: await lab.dump('shop'), database: 'shop' };
   const guessesOf = async (request: Parameters<typeof lab.restore>[0]): Promise<string> => {
-    const { notes = [] } = await lab.restore({ ...source, ...request });
-    return notes.filter((note) => note.includes('is a guess')).join();
+    const doubts = await lab.restore({ ...source, ...request }).then(() => [], doubtsIn);
+    return doubts.filter((note) => note.includes('is a guess')).join();
   };
   return { ...lab, source, guessesOf };
 }
@@ -110,6 +111,7 @@ test("a function that tenants' sessions share is named, but not those that each 
   const note = await guessesOf({ as: 'copy' });
   expect(note).toContain('public.fee(integer)');
   expect(note).toContain('lib.rate(integer)');
+  expect(note).toContain('column price of table north.parcels');
   expect(note).not.toContain('discount');
 });
 

@@ -14,6 +14,7 @@ import { errorText } from '../../../src/features/query.ts';
 import { LEFTOVERS, targetOn } from '../imports.ts';
 import { type LoginServer, startLoginServer } from '../logins/server.ts';
 import type { OnEnd } from '../lone-server.ts';
+import { doubtsIn } from '../restore-doubts.ts';
 import { answersOf, differences, type Facts, factsOf, inDatabase, only, shapeOf } from './facts.ts';
 import { generate } from './generate.ts';
 import { DATABASE, GRANTEES, OWNER, type Script } from './script.ts';
@@ -112,14 +113,21 @@ async function referenceOf({ server }: LoginServer, { probes }: Script): Promise
 }
 
 /** If the dump's obstacle stops it, this adds the option that the error gives. */
-async function restore({ lab, source }: Trial, request: DumpRestoreRequest): Promise<DumpRestored> {
+async function restore({ lab, source }: Trial, request: DumpRestoreRequest): Promise<Partial<DumpRestored>> {
+  const attempt = (body: DumpRestoreRequest): Promise<Partial<DumpRestored>> =>
+    lab
+      .restore(body)
+      .catch((error: unknown) => ({
+        notes: doubtsIn(error),
+        table: / as table (.*) in database /.exec(errorText(error))?.[1] ?? null,
+      }));
   try {
-    return await lab.restore({ ...source, ...request });
+    return await attempt({ ...source, ...request });
   } catch (error) {
     const [, name = ''] = shellWords(/--exclude-object .*/.exec(errorText(error))?.[0] ?? '') ?? [];
     if (!name.includes('obstacle')) throw error;
     const advised = { ...source, ...request, exclude_objects: [name] };
-    const result = await lab.restore(advised);
+    const result = await attempt(advised);
     if (result.notes?.join().includes(name) !== true)
       throw new Error(`the result does not list ${name}`, { cause: error });
     return result;

@@ -95,7 +95,7 @@ export async function copyTable(
     runTransaction(target, superuserClient(job, database), writers),
   ).catch((error: unknown) => Promise.reject(withEntry(error, own)));
   const notes = notesOn(isRenamed ? [] : [...names, ...statistics.names], functions);
-  return { notes: [...notes, ...guessNotes(guesses)], unfinished: failedIndexes(indexes, output) };
+  return { notes, doubts: guessNotes(guesses), unfinished: failedIndexes(indexes, output) };
 }
 
 function notesOn(renamed: readonly (readonly [string, string])[], functions: readonly FixedPath[]): readonly string[] {

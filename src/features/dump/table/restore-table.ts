@@ -36,8 +36,8 @@ export async function restoreTable(
   const settled = await settle(parts);
   await loadRows?.();
   const rows = await tools.sql(scratch, (query) => countRows(query, parts));
-  const { notes, unfinished } = await copyTable(job, chosen, parts, name);
-  return { table: shown, rows, unfinished, notes: [...settled, ...chosen.notes, ...notes] };
+  const { notes, ...copied } = await copyTable(job, chosen, parts, name);
+  return { table: shown, rows, ...copied, notes: [...settled, ...chosen.notes, ...notes] };
 }
 
 /** Returns the name as psql would show it. Throws Refusal if it is taken. */

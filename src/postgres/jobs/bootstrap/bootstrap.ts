@@ -34,7 +34,7 @@ export async function bootstrap(context: JobContext, job: Bootstrap): Promise<Jo
     throw new JobFailure(POSTGRES_ERRORS.dataDirectoryNotEmpty({ dataDir: options.dataDir }));
   }
   const hasConfiguredHba = (options.pgHba ?? job.settings.pgHba ?? []).length > 0;
-  await markUnfinished(options, 'bootstrap');
+  await markUnfinished(options, 'bootstrap', { isByUserProgram: options.bootstrapMethod !== undefined });
   try {
     await (options.bootstrapMethod === undefined
       ? initdb(context, hasConfiguredHba)
