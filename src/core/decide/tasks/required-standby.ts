@@ -1,9 +1,9 @@
-// What `kornak.require_standby` adds to the upkeep of /sync: the end of the permission to go on alone, and the reason for a wait.
+// What `kornak.require_standby` adds to the upkeep of /sync: the end of the permission to go on alone, and the wait for a standby.
 import { ALONE_ERRORS } from '../../../errors/alone.ts';
 import { containsName } from '../../election/sync-set.ts';
 import { acknowledgingStandbys } from '../../sync/standbys.ts';
 import type { SyncInput, SyncMove } from '../../sync/sync-move.ts';
-import { parseSyncNames } from '../../sync/sync-names.ts';
+import { formatSyncNames, parseSyncNames } from '../../sync/sync-names.ts';
 import type { Context } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
 import { runningOthers } from '../questions/members/sync-standbys.ts';
@@ -24,10 +24,34 @@ function hasSynchronousStandby(input: SyncInput): boolean {
   );
 }
 
-function explainWait({ ctx, held }: Leading, { holds: _, ...move }: SyncMove): SyncMove {
-  // After every failover, the remaining replica needs a moment to connect.
+/**
+ * After a failover, commits wait for the failed leader. If the only other replica is named before it streams, its first
+ * acknowledgment releases them. Among several, the first to stream is chosen.
+ */
+function nameNextStandby({ ctx, primary }: Leading, input: SyncInput): SyncMove | undefined {
+  const replicas = runningOthers(ctx).filter(({ data }) => data.role === 'replica');
+  const [next, ...others] = input.members
+    .map(({ name }) => name)
+    .filter((name) => replicas.some((each) => each.name === name));
+  const { voters } = input.sync.value;
+  if (input.mode !== 'on' || next === undefined || others.length > 0 || containsName(voters, next)) return undefined;
+  const why = `commits wait for ${next} to connect`;
+  const setNames = formatSyncNames([next]) ?? null;
+  if (setNames === primary.sync.names) return { why };
+  // I6: the voters leave /sync before commits stop waiting for them.
+  return {
+    why,
+    ...(voters.length > 0 && { writeSync: { leader: ctx.me, voters: [], quorum: 0 } }),
+    setNames,
+    mark: null,
+  };
+}
+
+function awaitStandby(leadership: Leading, input: SyncInput, { holds: _, ...move }: SyncMove): SyncMove {
+  const { ctx, held } = leadership;
+  // After every failover, the remaining replica needs a moment to connect. That is no reason for an alarm.
   if (ctx.nowMs - held.takenMs <= LIMITS.reconnectMs && expectsStandby(ctx))
-    return { ...move, why: 'commits wait for a replica to connect' };
+    return nameNextStandby(leadership, input) ?? { ...move, why: 'commits wait for a replica to connect' };
   const problem = ALONE_ERRORS.commitsWait({ member: ctx.me });
   return { ...move, why: problem.message, problem, holds: true };
 }
@@ -40,7 +64,7 @@ export function withRequiredStandby(
   const { config, view } = leadership.ctx;
   const isStored = view?.alone !== undefined;
   if (!config.requireStandby && !isStored) return move;
-  if (move?.holds === true) return config.synchronousModeStrict ? move : explainWait(leadership, move);
+  if (move?.holds === true) return config.synchronousModeStrict ? move : awaitStandby(leadership, input, move);
   // I13: one transaction adds the standby and ends the permission, even one that this view does not show yet.
   if (move?.writeSync?.voters.some((name) => !containsName(input.sync.value.voters, name)) === true)
     return { ...move, endsAlone: true };

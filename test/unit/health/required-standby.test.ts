@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest';
+import { verdictOf } from '../../../src/features/health/verdict.ts';
+import { CAUSES, type Change, DEAD_MACHINE, snapshotAfter } from '../../support/health-cases.ts';
+
+const config = { kornak: { require_standby: true } };
+const key = { kornak: { protocol: 1, can: ['require-standby'] } };
+const alone: Change = { config, a: { key, status: { replication: [] } } };
+
+function finding(change: Change, condition: string) {
+  return verdictOf(snapshotAfter(change)).findings.find((each) => each.alert === condition);
+}
+
+test.each([
+  ['no standby is connected', alone],
+  [
+    'dead standbys still look connected',
+    { config, a: { ...CAUSES.commits_blocked.a, key }, b: DEAD_MACHINE, c: DEAD_MACHINE },
+  ],
+])('if %s, the alert gives the one command', (_, change) => {
+  expect(finding(change, 'commits_blocked')?.hint).toContain('kornakctl continue-alone main');
+});
+
+test('in strict mode, it does not offer that command', () => {
+  const strict = { ...alone, config: { ...config, synchronous_mode_strict: true } };
+  expect(finding(strict, 'commits_blocked')?.hint).toContain('kornakctl list main');
+});
+
+test.each([
+  ['has a permission', { ...alone, view: { alone: { value: { member: 'a', reason: 'operator' }, revision: 9 } } }],
+  ['ignores the setting', { ...CAUSES.no_sync_standby, config }],
+])('a leader that %s is reported as alone, and not as blocked', (_, change) => {
+  expect(finding(change, 'commits_blocked')).toBeUndefined();
+  expect(finding(change, 'no_sync_standby')?.summary).toContain('stored only on the primary');
+});
