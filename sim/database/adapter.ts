@@ -3,7 +3,7 @@ import type { DivergenceRecord } from '../../src/core/model/divergence-record.ts
 import type { Job, JobOutcome, ServerSettings } from '../../src/core/model/job.ts';
 import type { LogicalSlotWork } from '../../src/core/model/logical-slot.ts';
 import type { RemoteServer } from '../../src/core/model/inspection.ts';
-import type { LocalPostgres, Upstream } from '../../src/core/model/local-postgres.ts';
+import type { LocalPostgres, PostmasterId, Upstream } from '../../src/core/model/local-postgres.ts';
 import { type Lsn, lsn } from '../../src/core/model/lsn.ts';
 import { unknown } from '../../src/core/model/seen.ts';
 import type { JobControl, Postgres } from '../../src/ports/postgres.ts';
@@ -24,6 +24,11 @@ import type { LongWork } from '../../src/core/model/long-work.ts';
 export class SimPostgres implements Postgres {
   readonly collations: NonNullable<Postgres['collations']> = {
     noteCluster: (context) => this.host.collations?.noteCluster(context),
+  };
+  readonly suspension: NonNullable<Postgres['suspension']> = {
+    suspend: (postmaster) => serverOf(this.host, postmaster)?.suspension.suspend(),
+    resume: (postmaster) => serverOf(this.host, postmaster)?.suspension.resume(),
+    isSuspended: (postmaster) => serverOf(this.host, postmaster)?.suspension.sinceMs !== undefined,
   };
   readonly logins: LoginChecks;
   private readonly host: PgHost;
@@ -237,6 +242,10 @@ export class SimPostgres implements Postgres {
       this.process.after(delayMs, () => resolve(act()));
     });
   }
+}
+
+export function serverOf({ server }: PgHost, { pid }: PostmasterId): PgServer | undefined {
+  return server?.id.pid === pid ? server : undefined;
 }
 
 /** Kills every process and creates standby.signal, so that a manual start comes up read-only. */

@@ -9,6 +9,7 @@ import { isSameTarget, Receiver } from './receiver.ts';
 import { VoidReloads } from './reloads.ts';
 import { Checkpointer } from './checkpointer.ts';
 import type { Rejection } from './session-faults.ts';
+import { PostmasterSuspension } from './suspension.ts';
 import { SyncWait } from './sync-wait.ts';
 import { contains, cutAt, type WalEnd, walEndToText } from './wal.ts';
 import type { CancelWait, PgHost, PgServer, PgWorld, WalReceiver, WalSender } from './world.ts';
@@ -43,8 +44,8 @@ export class Server implements PgServer {
   /** Replay is blocked by a conflict until this time. */
   replayStalledUntilMs = 0;
   startedAtMs: number;
-  /** Simulation time since which the postmaster has not accepted connections. */
-  unresponsiveSinceMs: number | undefined;
+  readonly suspension: PostmasterSuspension;
+  private hungSinceMs: number | undefined;
   rejection: Rejection | undefined;
   /** Replayed locks take over half of the lock table. */
   holdsManyLocks = false;
@@ -69,6 +70,7 @@ export class Server implements PgServer {
     this.world = world;
     this.files = files;
     this.process = new Process(host.machine);
+    this.suspension = new PostmasterSuspension(this.process);
     this.id = { pid: world.chance.integer(300, 32000), startTicks: Math.floor(host.machine.bootMs() / 10) };
     this.role = files.standbySignal ? 'standby' : 'primary';
     // A separate random stream leaves the rest of the run unchanged.
@@ -89,6 +91,15 @@ export class Server implements PgServer {
       Math.max(files.checkpoint.lsn, files.log.lsn - world.chance.integer(0, 4000)),
     );
     this.start();
+  }
+
+  /** Simulation time since which the postmaster has not accepted connections. */
+  get unresponsiveSinceMs(): number | undefined {
+    return this.hungSinceMs ?? this.suspension.sinceMs;
+  }
+
+  set unresponsiveSinceMs(sinceMs: number | undefined) {
+    this.hungSinceMs = sinceMs;
   }
 
   log(): WalEnd {
@@ -160,7 +171,7 @@ export class Server implements PgServer {
       if (refusal === undefined) whenResponsive(this.host.disk, () => this.flush(bytes, session));
       else refuse(refusal);
     });
-    return () => this.process.run(() => session.cancel?.());
+    return () => this.suspension.whenRunning(() => session.cancel?.());
   }
 
   /** The write of a killed backend may still reach the disk, but the client gets no acknowledgement. */

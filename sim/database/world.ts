@@ -12,6 +12,7 @@ import type { ClusterFiles, Disk } from './disk.ts';
 import type { Rejection } from './session-faults.ts';
 import type { SyncNames } from './sync-names.ts';
 import type { SpreadCheckpoints } from './checkpointer.ts';
+import type { PostmasterSuspension } from './suspension.ts';
 import type { SyncWait } from './sync-wait.ts';
 import type { Forest, WalEnd } from './wal.ts';
 
@@ -55,6 +56,7 @@ export interface PgServer {
   readonly startedAtMs: number;
   readonly refusal: string | undefined;
   unresponsiveSinceMs: number | undefined;
+  readonly suspension: PostmasterSuspension;
   rejection: Rejection | undefined;
   holdsManyLocks: boolean;
   hasLockRoom: boolean;

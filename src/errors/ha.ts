@@ -43,6 +43,12 @@ export const HA_ERRORS = {
     message: 'the watchdog is required and cannot be used: {reason}',
     hint: 'fix the watchdog device or its settings, or set watchdog.mode to "automatic"',
   }),
+  postmasterSuspended: defineError({
+    code: 'KN7009',
+    message:
+      'etcd and the synchronous standbys are unreachable; the postmaster is suspended, so new connections and cancel requests wait',
+    hint: 'check the network of this host, and do not send SIGCONT: canceled commits would report success and could be lost',
+  }),
 
   clusterWithoutPrimary: defineError({
     code: 'KN7101',

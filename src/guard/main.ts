@@ -10,6 +10,7 @@ import { ALREADY_RUNNING_EXIT_CODE } from './protocol.ts';
 import { openQuietLog } from './quiet-log.ts';
 import { SocketServer } from './socket-server.ts';
 import { leaveStandbySignal } from './standby-signal.ts';
+import { watchSuspension } from './suspension-watch.ts';
 import { openUptimeClock, uptimeStepMs } from './uptime-clock.ts';
 
 const aloneMsMax = 60_000;
@@ -42,7 +43,10 @@ function main(dataDir: string, stateDir: string): void {
     leaveStandbySignal,
     log,
   });
-  const server = new SocketServer(watch, dataDir, nowMs, () => exitIfSafe(watch, dataDir));
+  const server = new SocketServer(watch, dataDir, nowMs, {
+    exit: () => exitIfSafe(watch, dataDir),
+    suspended: watchSuspension(watch, log),
+  });
   surviveWhileArmed(watch, log);
   server.listen(
     stateDir,

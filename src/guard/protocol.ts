@@ -24,6 +24,8 @@ export type WatchState =
 /** `exit` is answered only if it is refused. */
 export type Request = { readonly id: number } & (
   | { readonly op: 'arm'; readonly order: Order }
+  /** The agent keeps this postmaster suspended. */
+  | { readonly op: 'suspended'; readonly postmaster: WatchedPostmaster }
   | { readonly op: 'disarm' | 'state' | 'exit' }
 );
 
@@ -56,6 +58,12 @@ function isCount(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
+function postmasterFrom(value: unknown): WatchedPostmaster | undefined {
+  const { pid, startTicks } = fieldsOf(value) ?? {};
+  // Pid 0 means a process group and pid 1 is init; neither can be a postmaster.
+  return isCount(pid) && pid >= 2 && isCount(startTicks) ? { pid, startTicks } : undefined;
+}
+
 function orderFrom(value: unknown): Order | undefined {
   const fields = fieldsOf(value);
   if (fields === undefined) return undefined;
@@ -63,10 +71,8 @@ function orderFrom(value: unknown): Order | undefined {
   if (!isCount(term) || typeof leaseId !== 'string') return undefined;
   if (typeof deadlineMs !== 'number' || !Number.isFinite(deadlineMs)) return undefined;
   if (postmaster === undefined || postmaster === null) return { postmaster: undefined, term, leaseId, deadlineMs };
-  const { pid, startTicks } = fieldsOf(postmaster) ?? {};
-  // Pid 0 means a process group and pid 1 is init; neither can be a postmaster.
-  if (!isCount(pid) || pid < 2 || !isCount(startTicks)) return undefined;
-  return { postmaster: { pid, startTicks }, term, leaseId, deadlineMs };
+  const watched = postmasterFrom(postmaster);
+  return watched && { postmaster: watched, term, leaseId, deadlineMs };
 }
 
 /** On the wire a term is called `reign`. A guard of an older version keeps running when its agent is upgraded. */
@@ -86,6 +92,10 @@ export function requestFrom(line: string): Request | undefined {
   if (fields === undefined || !isCount(fields['id'])) return undefined;
   const { id, op } = fields;
   if (op === 'disarm' || op === 'state' || op === 'exit') return { id, op };
+  if (op === 'suspended') {
+    const postmaster = postmasterFrom(fields['postmaster']);
+    return postmaster && { id, op, postmaster };
+  }
   const order = op === 'arm' ? orderFrom(fields['order']) : undefined;
   return order === undefined ? undefined : { id, op: 'arm', order };
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { DeadlineWatch } from './deadline-watch.ts';
 import { LineSplitter } from './line-splitter.ts';
 import { encodeMessage, requestFrom } from './protocol.ts';
-import type { Reply, Request } from './protocol.ts';
+import type { Reply, Request, WatchedPostmaster } from './protocol.ts';
 
 export const socketName = 'guard.sock';
 
@@ -24,6 +24,12 @@ export function openStateDir(stateDir: string): number {
 const connectionsMax = 8;
 const unsentBytesMax = 65_536;
 
+interface Handlers {
+  /** Ends the process, or returns why it must not. */
+  readonly exit: () => string;
+  readonly suspended: (postmaster: WatchedPostmaster) => void;
+}
+
 /** Serves the requests for one watch. The caller holds guard.lock, so an existing socket was left by a dead guard. */
 export class SocketServer {
   readonly #watch: DeadlineWatch;
@@ -31,11 +37,10 @@ export class SocketServer {
   readonly #connections = new Set<Socket>();
   #lastSeenMs: number;
   readonly #nowMs: () => number;
-  readonly #exit: () => string;
+  readonly #handlers: Handlers;
 
-  /** `exit` ends the process, or returns why it must not. */
-  constructor(watch: DeadlineWatch, dataDir: string, nowMs: () => number, exit: () => string) {
-    this.#exit = exit;
+  constructor(watch: DeadlineWatch, dataDir: string, nowMs: () => number, handlers: Handlers) {
+    this.#handlers = handlers;
     this.#watch = watch;
     this.#dataDir = dataDir;
     this.#nowMs = nowMs;
@@ -91,7 +96,8 @@ export class SocketServer {
 
   #execute(request: Request): string | undefined {
     if (request.op === 'arm') return this.#watch.arm(request.order);
-    if (request.op === 'exit') return this.#exit();
+    if (request.op === 'exit') return this.#handlers.exit();
+    if (request.op === 'suspended') this.#handlers.suspended(request.postmaster);
     return request.op === 'disarm' ? this.#watch.disarm() : undefined;
   }
 }

@@ -27,9 +27,17 @@ interface LoginChecks {
   tryNow(targets: readonly LoginTarget[]): Promise<readonly RefusedLogin[]>;
 }
 
+/** Stops and continues the postmaster alone. Nothing here blocks, and a postmaster that has exited is ignored. */
+interface PostmasterSuspension {
+  suspend(postmaster: PostmasterId): void;
+  resume(postmaster: PostmasterId): void;
+  isSuspended(postmaster: PostmasterId): boolean;
+}
+
 /** Observes and controls the local PostgreSQL. It makes no decisions. */
 export interface Postgres {
   readonly logins?: LoginChecks;
+  readonly suspension?: PostmasterSuspension;
   /** Receives what the check of this member's collations must know about the others. */
   readonly collations?: { noteCluster(context: CollationContext): void };
   /** Returns a complete, fresh observation within `budgetMs`. Parts that timed out are `unknown`. Never throws. */

@@ -26,6 +26,7 @@ import { runWatched } from './jobs/run/run-watched.ts';
 import { WorkWatch } from './observe/status/work-watch.ts';
 import { isLoginRefusal, loginRefusal } from './access/sql/login-refusal.ts';
 import { serverProcesses } from './access/processes/kill-server.ts';
+import { POSTMASTER_SUSPENSION } from './access/processes/suspend-postmaster.ts';
 import { endLeftOvers } from './access/processes/left-overs.ts';
 import type { PostgresOptions } from './access/base/options.ts';
 import { Postmaster } from './access/programs/postmaster.ts';
@@ -62,6 +63,7 @@ const UNRESPONSIVE = POSTGRES_ERRORS.fileSystemUnresponsive();
 
 /** The adapter for the PostgreSQL server that this agent manages. */
 export class LocalServer implements Postgres {
+  readonly suspension: typeof POSTMASTER_SUSPENSION = POSTMASTER_SUSPENSION;
   readonly #options: PostgresOptions;
   readonly #postmaster: Postmaster;
   readonly #receivers: ReceiverWatch;

@@ -11,6 +11,7 @@ import type { Inspector } from './peers/inspector.ts';
 import type { JobRunner } from './jobs.ts';
 import type { LeaderWatch } from './peers/leader-watch.ts';
 import type { LeaseKeeper } from './lease/lease-keeper.ts';
+import type { Suspension } from './lease/suspension.ts';
 import type { Mirror } from './cluster/mirror.ts';
 import type { Probes } from './peers/probes.ts';
 import type { FailsafeGrants } from './lease/failsafe-grants.ts';
@@ -35,6 +36,7 @@ export interface Sources {
   readonly minimumLease: MinimumLease;
   readonly jobs: JobRunner;
   readonly fence: Fence;
+  readonly suspension: Suspension;
   readonly probes: Probes;
   readonly inspector: Inspector;
   readonly requests: Requests;
@@ -66,10 +68,11 @@ export async function observe(
 ): Promise<Observation> {
   const jobBefore = from.jobs.running();
   const ended = from.jobs.ended();
-  const [postgres, guard] = await Promise.all([
+  const [observed, guard] = await Promise.all([
     unchanged ?? from.postgres.observe(BUDGETS.observe),
     from.guard.state(BUDGETS.guard),
   ]);
+  const postgres = from.suspension.review(observed);
   from.fence.noteSeen(postgres, jobBefore);
   from.vacancy.noteReceiver(hasLostReceiver(postgres));
   const nowMs = from.clock.bootMs();
@@ -85,6 +88,7 @@ export async function observe(
     vacancy: cluster.kind === 'seen' ? from.vacancy.vacancy() : undefined,
     leaderSigns: from.leaderWatch.signs(),
     postgres,
+    suspendedSinceMs: from.suspension.sinceMs(),
     lease: from.keeper.state(),
     etcdMinimumLeaseMs: from.minimumLease.ms(),
     guard: guardView(guard),

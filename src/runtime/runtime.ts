@@ -297,9 +297,9 @@ class Agent implements Runtime {
   private exit(code: number, why: string, problem?: Problem): void {
     if (this.exited) return;
     this.exited = true;
-    const { history, keeper, leaderWatch, log, mirror, publisher, heartbeat, vacancy } = this.parts;
+    const { history, keeper, leaderWatch, log, mirror, publisher, heartbeat, vacancy, suspension } = this.parts;
     this.loop.stop();
-    for (const part of [mirror, vacancy, publisher, history, leaderWatch, heartbeat]) part.stop();
+    for (const part of [mirror, vacancy, publisher, history, leaderWatch, heartbeat, suspension]) part.stop();
     // Leave the guard unchanged. If it is armed, it fences unless another agent adopts the lease in time.
     keeper.release();
     log.log(

@@ -16,6 +16,7 @@ import type { Random } from '../ports/random.ts';
 import type { Store } from '../ports/store.ts';
 import { EventHistory } from './cluster/event-history.ts';
 import { Fence } from './lease/fence.ts';
+import { Suspension } from './lease/suspension.ts';
 import { JobRunner } from './jobs.ts';
 import type { KeyChange } from './cluster/key-map.ts';
 import { LeaderWatch } from './peers/leader-watch.ts';
@@ -76,6 +77,7 @@ export interface Parts extends RuntimePorts {
   readonly feeder: WatchdogFeeder;
   readonly jobs: JobRunner;
   readonly fence: Fence;
+  readonly suspension: Suspension;
   readonly publisher: Publisher;
   readonly probes: Probes;
   readonly inspector: Inspector;
@@ -128,6 +130,7 @@ export function wire(ports: RuntimePorts, options: { readonly self: Self; readon
     feeder,
     jobs,
     fence: new Fence(postgres, jobs, () => feeder.disarm()),
+    suspension: new Suspension(ports),
     publisher: new Publisher({ store, transactor, mirror, clock, ...ownMember(options, config), onTrouble: trouble }),
     probes: new Probes({ peers, clock, wake: hooks.wake }),
     inspector: new Inspector({ postgres, clock, wake: hooks.wake }),

@@ -71,6 +71,8 @@ export type LeaseState =
       readonly failsafeSinceMs?: number | undefined;
       /** When the first of the renewals that etcd has left unanswered was sent. */
       readonly failingSinceMs?: number | undefined;
+      /** When this agent last got a renewal, or a failsafe grant from every member. */
+      readonly confirmedMs?: number | undefined;
       /** etcd expired the lease before its deadline (docs/adr/0023). */
       readonly isEnded?: true;
       /** The WAL positions that the members reported with their grants. */
@@ -187,6 +189,8 @@ export interface Observation {
   /** The latest result for `Plan.inspect`. */
   readonly inspection?: Inspection | undefined;
   readonly postgres: LocalPostgres;
+  /** When this agent suspended the postmaster, or found it suspended at its start. */
+  readonly suspendedSinceMs?: number | undefined;
   readonly lease: LeaseState;
   /** The shortest lease that etcd grants; undefined: not measured yet. */
   readonly etcdMinimumLeaseMs?: number | undefined;

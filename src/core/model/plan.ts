@@ -12,7 +12,7 @@ import type {
 } from './cluster.ts';
 import type { BeatState, LeaderToWatch } from './leader-signs.ts';
 import type { Job, ServerSettings } from './job.ts';
-import type { Upstream } from './local-postgres.ts';
+import type { PostmasterId, Upstream } from './local-postgres.ts';
 import type { LogicalSlotWork } from './logical-slot.ts';
 import type { Lsn, WalPosition } from './lsn.ts';
 import type { Memory } from './memory.ts';
@@ -207,6 +207,9 @@ export type Step =
   | { readonly kind: 'cancelJob'; readonly why: string }
   /** Treats the lease as lost before its deadline, which fences PostgreSQL. */
   | { readonly kind: 'abandonLease'; readonly problem: Problem }
+  /** Stops the postmaster alone, so that no new connection or cancel request is served until it is resumed. */
+  | { readonly kind: 'suspendServer'; readonly postmaster: PostmasterId }
+  | { readonly kind: 'resumeServer' }
   /** Cancels any running job and sends SIGKILL to every PostgreSQL process. */
   | { readonly kind: 'fence'; readonly why: string }
   /** Requires PostgreSQL to be down or a standby. Disarms the guard and clears a lost lease (`none` in the next observation). */

@@ -14,7 +14,7 @@ import {
 } from './cluster-keys.ts';
 import type { StepContext, Perform, StepOf, StepOutcome } from './step-context.ts';
 import { armGuard, clearUnguarded, markUnguarded, notePause, standDown } from './maintenance.ts';
-import { abandonLease, adoptKey, disarmGuard, fence, releaseKey } from './leadership.ts';
+import { abandonLease, adoptKey, disarmGuard, fence, releaseKey, resumeServer, suspendServer } from './leadership.ts';
 import {
   advanceSlots,
   applySettings,
@@ -65,6 +65,8 @@ const PERFORM: { readonly [K in StepKind]: Perform<K> } = {
   tendLogicalSlots,
   startJob,
   cancelJob,
+  suspendServer,
+  resumeServer,
   fence,
   disarmGuard,
   armWatchdog,

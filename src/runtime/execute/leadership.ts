@@ -80,3 +80,13 @@ export const fence: Perform<'fence'> = async (_step, context): Promise<StepOutco
   if (outcome === undefined) return notDone('PostgreSQL is being killed');
   return outcome.kind === 'done' ? DONE : notDone(outcome.why);
 };
+
+export const suspendServer: Perform<'suspendServer'> = ({ postmaster }, { suspension }) => {
+  suspension.begin(postmaster);
+  return Promise.resolve(DONE);
+};
+
+export const resumeServer: Perform<'resumeServer'> = (_step, { suspension }) => {
+  suspension.resume();
+  return Promise.resolve(DONE);
+};

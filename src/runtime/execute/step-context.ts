@@ -7,6 +7,7 @@ import type { Guard } from '../../ports/guard.ts';
 import type { Postgres } from '../../ports/postgres.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Fence } from '../lease/fence.ts';
+import type { Suspension } from '../lease/suspension.ts';
 import type { JobRunner } from '../jobs.ts';
 import type { LeaseKeeper } from '../lease/lease-keeper.ts';
 import type { Mirror } from '../cluster/mirror.ts';
@@ -33,6 +34,7 @@ export interface StepContext {
   readonly jobs: JobRunner;
   readonly publisher: Publisher;
   readonly fence: Fence;
+  readonly suspension: Suspension;
   readonly requests: Requests;
   readonly unsettled: Unsettled;
   readonly grants: FailsafeGrants;

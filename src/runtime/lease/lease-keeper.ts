@@ -24,7 +24,7 @@ export interface LeaseKeeperOptions extends GuardOrdersOptions {
   readonly peers: Peers;
   /** From this moment on, PostgreSQL must not accept writes. */
   readonly onLost: (problem: Problem) => void;
-  /** Requests a decision: the key is gone, or failsafe mode began or ended. */
+  /** Requests a decision: renewals began to fail, the key is gone, or failsafe mode began or ended. */
   readonly onChange: (reason: string) => void;
   readonly onTrouble: (problem: Problem) => void;
   /** Is notified of every renewal, and may require an earlier deadline. */
@@ -341,6 +341,7 @@ export class LeaseKeeper {
       deadlineMs: this.deadline(lease.sentAtMs, lease.ttlMs),
       failsafeSinceMs: undefined,
       failingSinceMs: undefined,
+      confirmedMs: this.options.clock.bootMs(),
     };
     const asked = this.rounds.end();
     // The failsafe grants are about to be cancelled, so the deadline may move back to that of the lease.
@@ -368,8 +369,10 @@ export class LeaseKeeper {
     const { epoch } = this;
     const { grantMs, watchdogGrantMs = grantMs } = call;
     const refusal = await this.orders.enqueue(async () => {
-      const { held } = this;
-      if (held === undefined || epoch !== this.epoch || !isStill()) return undefined;
+      if (this.held === undefined || epoch !== this.epoch || !isStill()) return undefined;
+      // The grants confirm the leader even while its lease lasts longer than they do.
+      const held: Held = { ...this.held, confirmedMs: this.options.clock.bootMs() };
+      this.held = held;
       const failsafeSinceMs = held.failsafeSinceMs ?? this.options.clock.bootMs();
       const next: Held = { ...held, deadlineMs: this.deadline(sentAtMs, grantMs, watchdogGrantMs), failsafeSinceMs };
       if (next.deadlineMs <= held.deadlineMs) return undefined;
@@ -408,7 +411,10 @@ export class LeaseKeeper {
   }
 
   private silent(problem: Problem): Renewal {
-    if (this.held !== undefined) this.held = { ...this.held, failingSinceMs: this.held.failingSinceMs ?? this.begunMs };
+    if (this.held !== undefined && this.held.failingSinceMs === undefined) {
+      this.held = { ...this.held, failingSinceMs: this.begunMs };
+      this.options.onChange('a lease renewal failed');
+    }
     this.askMembers();
     return this.failed(problem);
   }

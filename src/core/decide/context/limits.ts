@@ -39,6 +39,8 @@ export const LIMITS = {
   renewMs: 1_000,
   /** A leader without etcd and its synchronous standbys fails its health checks after this. It is longer than an etcd election. */
   isolatedMs: 3_500,
+  /** It suspends its postmaster once it has asked those standbys for this long, without an answer or a confirmation. */
+  suspendMs: 700,
   /** A leader is replaced in any state once its lease has not been renewed for this long and nothing on its host answers. */
   abandonedMs: 3_000,
   /** Only a reply from etcd at most this old can show that a renewal is overdue. */

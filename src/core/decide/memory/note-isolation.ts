@@ -44,7 +44,9 @@ function isolationOf({ isolation }: Memory, voters: Voters, obs: Observation): I
   // It takes `quorum + 1` standbys to replace the leader.
   const silent = voters.members.filter(({ name }) => !answers(obs, name, primary));
   const isReached = silent.length <= voters.quorum || confirmed > (isolation?.confirmed ?? confirmed);
-  return { confirmed, sinceMs: isReached ? obs.nowMs : Math.max(isolation?.sinceMs ?? 0, failingSinceMs) };
+  // A renewal may have succeeded between two cycles.
+  const noticedMs = isolation !== undefined && isolation.noticedMs >= failingSinceMs ? isolation.noticedMs : obs.nowMs;
+  return { confirmed, noticedMs, sinceMs: isReached ? obs.nowMs : Math.max(isolation?.sinceMs ?? 0, failingSinceMs) };
 }
 
 export function noteIsolation(mem: Memory, obs: Observation): Pick<Memory, 'voters' | 'isolation'> {

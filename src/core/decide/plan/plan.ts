@@ -8,7 +8,7 @@ import { boundByStartMs } from '../questions/election/grants.ts';
 import { leaderToWatch } from '../questions/election/revocable.ts';
 import { untilSilentMs } from '../questions/election/suspicion.ts';
 import { serverToInspect } from '../questions/election/unguarded-leader.ts';
-import { mayBeReplaced } from '../questions/lease/isolation.ts';
+import { isIsolatedNow, mayBeReplaced } from '../questions/lease/isolation.ts';
 import { leaseVerdict } from '../questions/lease/verdict.ts';
 import { untilRestartMs } from '../questions/server/restart-request.ts';
 import { checkWork } from '../questions/server/successor-check.ts';
@@ -31,6 +31,7 @@ export function planOf(ctx: Context, after: Context, ruling: Ruling, { published
     untilRestartMs(ctx) ?? quietMs,
     boundByStartMs(ctx) ?? quietMs,
     untilSilentMs(ctx) ?? quietMs,
+    isIsolatedNow(ctx) ? LIMITS.paceMs : quietMs,
     ctx.mem.openCheck === undefined ? quietMs : LIMITS.nudgeMs,
   );
   return {

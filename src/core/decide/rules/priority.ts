@@ -23,6 +23,7 @@ import * as promotion from './leader/promotion.ts';
 import * as rejected from './leader/rejected.ts';
 import * as fence from './lease/fence.ts';
 import * as leaseMove from './lease/lease-move.ts';
+import * as suspend from './lease/suspend.ts';
 import * as watchdog from './lease/watchdog.ts';
 import * as paused from './maintenance/paused.ts';
 import * as resume from './maintenance/resume.ts';
@@ -56,6 +57,9 @@ export const FALLBACK = rule('Z90', 'wait for the next event', awaitEvent);
 
 // oxfmt-ignore
 export const RULES: readonly Rule[] = [
+  // The rules of maintenance mode need a postmaster that runs.
+  rule('F02', 'resume a suspended postmaster', suspend.resumeServer),
+
   // Leaving maintenance mode: restore fencing before anything else happens.
   rule('Y05', 'clear the maintenance marker when nothing can write', resume.clearIdleMarker),
   rule('Y85', 'arm the guard when maintenance mode ends', resume.armGuardAgain),
@@ -93,6 +97,8 @@ export const RULES: readonly Rule[] = [
   rule('F50', 'disarm a guard that is no longer needed', fence.disarmUnneededGuard),
   rule('H10', 'kill processes that outlived the postmaster', health.killLeftovers),
   rule('H15', 'kill a server whose files were deleted or replaced', lostFiles.killServer),
+  rule('F60', 'wait while the postmaster is suspended', suspend.staySuspended),
+  rule('F60', 'suspend the postmaster when cut off from etcd and the synchronous standbys', suspend.suspendServer),
 
   // The agent is shutting down or being replaced.
   rule('X10', 'shutdown: cancel the running job', shutdown.cancelJob),

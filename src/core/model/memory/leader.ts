@@ -10,6 +10,8 @@ export interface Voters {
 export interface Isolation {
   /** Since when the synchronous standbys have been unreachable too. */
   readonly sinceMs: number;
+  /** The first cycle that saw a renewal fail. The standbys were not asked before. */
+  readonly noticedMs: number;
   /** The sum of the positions that they have confirmed. */
   readonly confirmed: bigint;
 }

@@ -1,0 +1,42 @@
+// A cancel request ends a commit's wait for a standby, and the client sees success. The request is a new connection, so a cut-off
+// primary suspends its postmaster. The kernel queues connections meanwhile, and resuming delivers them (docs/availability/fencing.md).
+import { HA_ERRORS } from '../../../../errors/ha.ts';
+import { jobHas } from '../../../model/job-kinds.ts';
+import type { Context } from '../../context/context.ts';
+import { LIMITS } from '../../context/limits.ts';
+import { asWarning, type Ruling } from '../../context/ruling.ts';
+import { areCommitsCutOff } from '../../questions/lease/isolation.ts';
+
+function whyResume({ held, leader, me, paused, mayWrite }: Context, sinceMs: number): string | undefined {
+  if (!mayWrite) return 'it accepts no writes';
+  // The queued cancel requests would acknowledge commits that the new leader lacks, so F30 kills the server as it is.
+  if (leader !== undefined && leader.name !== me) return undefined;
+  // The guard is about to be disarmed, and no deadline would end the suspension.
+  if (paused) return 'the cluster is in maintenance mode';
+  return (held?.confirmedMs ?? -Infinity) > sinceMs ? 'this member is still the leader' : undefined;
+}
+
+/** Rule F02. */
+export function resumeServer(ctx: Context): Ruling | undefined {
+  const { suspendedSinceMs } = ctx.obs;
+  const reason = suspendedSinceMs === undefined ? undefined : whyResume(ctx, suspendedSinceMs);
+  if (reason === undefined) return undefined;
+  return { why: `resuming the postmaster: ${reason}`, steps: [{ kind: 'resumeServer' }] };
+}
+
+/** Rule F60. A suspended postmaster acts on no signal, so all other work waits. The lease's deadline limits the wait. */
+export function staySuspended({ obs }: Context): Ruling | undefined {
+  if (obs.suspendedSinceMs === undefined) return undefined;
+  return { ...asWarning(HA_ERRORS.postmasterSuspended()), wakeInMs: LIMITS.paceMs };
+}
+
+/** Rule F60. A job that starts, promotes or stops the server needs the postmaster. */
+export function suspendServer(ctx: Context): Ruling | undefined {
+  const { job, postgres } = ctx.obs;
+  if (job !== undefined && !jobHas(job.job, 'background')) return undefined;
+  if (postgres.postmaster === undefined || !areCommitsCutOff(ctx)) return undefined;
+  return {
+    ...asWarning(HA_ERRORS.postmasterSuspended()),
+    steps: [{ kind: 'suspendServer', postmaster: postgres.postmaster }],
+  };
+}
