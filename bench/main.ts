@@ -77,7 +77,8 @@ outages --busy runs each event 3 times in a shop with ${SHOP_SIZE.totalMB} MB, o
 the total. Without --only, the baseline runs idle, warm and writes. --seconds is the time of an idle run. Logs go to traces/.
 stack also measures the default paths of Autobase and Pigsty. Its --baseline prints other settings for jdbc and asyncpg.
 drivers --routed puts the nodes in three subnets, and compares the local proxy with the virtual IP.
-stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary.
+stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary,
+or suspends one without a cut.
 The vip- disturbances run on the installed cluster, where a move of the virtual IP or a client's error counts too.
 Disturbances: ${DISTURBANCE_IDS.join(', ')}
 `;
@@ -191,7 +192,7 @@ async function stability(): Promise<void> {
   const noPeer = values['no-peer'] ? '--no-peer' : PRODUCTS.patroni.missing();
   if (noPeer === undefined) await measureStability({ ...order, product: 'patroni', mode: 'on', runs: 1 });
   else say(`patroni is skipped: ${noPeer}`);
-  if (stopped > 0) throw new Error(`Kornak stopped a healthy primary in ${stopped} runs`);
+  if (stopped > 0) throw new Error(`Kornak stopped or needlessly suspended a healthy primary in ${stopped} runs`);
   if (harmful > 0) throw new Error(`${harmful} disturbances harmed the installed cluster`);
 }
 

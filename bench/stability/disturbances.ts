@@ -10,6 +10,8 @@ export interface Disturbance {
   readonly id: string;
   readonly title: string;
   readonly isSyncOnly?: true;
+  /** It can cut the primary off from etcd and its synchronous standby at once, which is a reason to suspend the postmaster. */
+  readonly isCut?: true;
   /** Disturbs the cluster, and undoes that before it resolves. */
   readonly run: (cluster: BenchCluster, primary: Member) => Promise<void>;
 }
@@ -41,6 +43,7 @@ function replicaWithEtcdLeader(cluster: BenchCluster, primary: Member): Promise<
 const REPLICA_CUT: Disturbance = {
   id: 'replica-cut',
   title: "a replica's host, which runs etcd's leader, is cut off for 10 s",
+  isCut: true,
   async run(cluster, primary) {
     const { host } = await replicaWithEtcdLeader(cluster, primary);
     await cluster.network.setCable(host, false);

@@ -1,6 +1,7 @@
-// Counts how often a disturbance stops a healthy primary, with a client writing and every core busy.
+// Counts how often a disturbance stops or suspends a healthy primary, with a client writing and every core busy.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SyncMode } from '../../lab/cluster/member-config.ts';
+import { HA_ERRORS } from '../../src/errors/ha.ts';
 import type { Member } from '../../src/local/cluster/member.ts';
 import { type ProductName, PRODUCTS } from '../../src/local/cluster/product.ts';
 import { starveCpu } from '../../lab/faults/cpu-load.ts';
@@ -21,6 +22,7 @@ export interface StabilityOrder {
 
 interface Run {
   readonly isStopped: boolean;
+  readonly isSuspended: boolean;
   readonly gapMs: number;
   readonly lost: number;
 }
@@ -41,6 +43,7 @@ async function runOnce(cluster: BenchCluster, disturbance: Disturbance, watchMs:
   // Patroni 3.0 may leave its standbys asynchronous after a restart of the leader's agent.
   const primary = await (cluster.order.product === 'patroni' ? cluster.healthy() : cluster.ready());
   const before = await primaryIdentity(primary);
+  const logged = (await primary.log()).length;
   const writer = new CountingWriter(cluster);
   await writer.start();
   // A random point in the cycle of renewals.
@@ -52,16 +55,18 @@ async function runOnce(cluster: BenchCluster, disturbance: Disturbance, watchMs:
   await writer.acknowledges(RECOVERY_MS);
   await writer.stop();
   const isStopped = before === undefined || (await primaryIdentity(primary)) !== before;
-  if (isStopped) process.stderr.write(`${await cluster.lastWords()}\n`);
-  return { isStopped, gapMs: writer.outageMs(startMs), lost: (await writer.lost()).length };
+  const isSuspended = (await primary.log()).slice(logged).includes(HA_ERRORS.postmasterSuspended().code);
+  if (isStopped || (isSuspended && disturbance.isCut !== true)) process.stderr.write(`${await cluster.lastWords()}\n`);
+  return { isStopped, isSuspended, gapMs: writer.outageMs(startMs), lost: (await writer.lost()).length };
 }
 
 function report(
   { product, mode, journal, say }: StabilityOrder,
-  { id, title }: Disturbance,
+  { id, title, isCut }: Disturbance,
   runs: readonly Run[],
 ): number {
   const stopped = runs.filter(({ isStopped }) => isStopped).length;
+  const suspended = runs.filter(({ isSuspended }) => isSuspended).length;
   const longestGapMs = Math.max(...runs.map(({ gapMs }) => gapMs));
   const lost = runs.reduce((sum, run) => sum + run.lost, 0);
   journal.add('stability', PRODUCTS[product], {
@@ -70,14 +75,15 @@ function report(
     title,
     runs: runs.length,
     stopped,
+    suspended,
     longestGapMs,
     lost,
   });
   const gap = (longestGapMs / 1_000).toFixed(1);
   say(
-    `${product}, synchronous_mode ${mode}, ${title}: stopped in ${stopped} of ${runs.length} runs, longest gap ${gap} s, lost ${lost}`,
+    `${product}, synchronous_mode ${mode}, ${title}: stopped in ${stopped} of ${runs.length} runs, suspended in ${suspended}, longest gap ${gap} s, lost ${lost}`,
   );
-  return stopped;
+  return runs.filter(({ isStopped, isSuspended }) => isStopped || (isSuspended && isCut !== true)).length;
 }
 
 async function measureSetup(order: StabilityOrder, setup: Setup): Promise<number> {
@@ -108,7 +114,7 @@ async function measureSetup(order: StabilityOrder, setup: Setup): Promise<number
   }
 }
 
-/** Returns the number of runs in which the primary was stopped. */
+/** Returns the number of runs in which the primary was stopped, or was suspended without a cut. */
 export async function measureStability(order: StabilityOrder): Promise<number> {
   let stopped = 0;
   for (const setup of SETUPS) stopped += await measureSetup(order, setup);

@@ -21,7 +21,7 @@ export const ANYWHERE: ReadonlySet<RuleId> = new Set(
 export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<ServerSituation, Leads>>>> = {
   automatic: {
     primary: {
-      held: rules('Y85 Y86 F25 H20 H40 S05 U10 G20 G30 G40 B20 B80 C05 S30 S35 S36 S37 S38 S40 P05 P07 P10 P90'),
+      held: rules('Y85 Y86 F25 H20 H40 S05 U10 F65 G20 G30 G40 B20 B80 C05 S30 S35 S36 S37 S38 S40 P05 P07 P10 P90'),
       named: rules('Y87 F10'),
       other: rules(''),
       nobody: rules('Y88 F06 F07'),

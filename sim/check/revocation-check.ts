@@ -108,7 +108,8 @@ function serves({ host, machine }: SimMember): boolean {
   return (
     server.role === 'primary' &&
     server.phase === 'up' &&
-    server.unresponsiveSinceMs === undefined &&
+    // A suspension is the agent's own doing, so it excuses no revocation.
+    server.hungSinceMs === undefined &&
     server.process.canRun()
   );
 }

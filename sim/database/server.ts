@@ -45,7 +45,8 @@ export class Server implements PgServer {
   replayStalledUntilMs = 0;
   startedAtMs: number;
   readonly suspension: PostmasterSuspension;
-  private hungSinceMs: number | undefined;
+  /** Simulation time since which a fault has kept the postmaster from accepting connections. */
+  hungSinceMs: number | undefined;
   rejection: Rejection | undefined;
   /** Replayed locks take over half of the lock table. */
   holdsManyLocks = false;

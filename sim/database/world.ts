@@ -56,6 +56,7 @@ export interface PgServer {
   readonly startedAtMs: number;
   readonly refusal: string | undefined;
   unresponsiveSinceMs: number | undefined;
+  readonly hungSinceMs: number | undefined;
   readonly suspension: PostmasterSuspension;
   rejection: Rejection | undefined;
   holdsManyLocks: boolean;

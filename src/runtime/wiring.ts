@@ -113,7 +113,7 @@ export function wire(ports: RuntimePorts, options: { readonly self: Self; readon
   const config = configInEffect(mirror, self);
   const transactor = new Transactor(store, mirror);
   const feeder = new WatchdogFeeder({ watchdog: ports.watchdog, clock, onTrouble: trouble });
-  const keeper = makeKeeper({ ports, store, options, hooks, trouble, feeder }, () => parts.fence);
+  const keeper = makeKeeper({ ports, store, options, hooks, trouble, feeder, transactor }, () => parts.fence);
   const jobs = makeJobs(ports, hooks, keeper);
   const parts: Parts = {
     ...ports,
@@ -173,10 +173,12 @@ interface KeeperParts {
   readonly options: { readonly self: Self; readonly keys: Keys };
   readonly hooks: Hooks;
   readonly feeder: WatchdogFeeder;
+  readonly transactor: Transactor;
   readonly trouble: (problem: Problem) => void;
 }
 
-function makeKeeper({ ports, store, options, hooks, trouble, feeder }: KeeperParts, fence: () => Fence): LeaseKeeper {
+function makeKeeper(parts: KeeperParts, fence: () => Fence): LeaseKeeper {
+  const { ports, store, options, hooks, trouble, feeder, transactor } = parts;
   return new LeaseKeeper({
     store,
     guard: ports.guard,
@@ -186,6 +188,10 @@ function makeKeeper({ ports, store, options, hooks, trouble, feeder }: KeeperPar
     scope: options.self.scope,
     peers: ports.peers,
     onChange: hooks.wake,
+    onFailing: () => {
+      transactor.interrupt();
+      hooks.wake('a lease renewal failed');
+    },
     postmaster: hooks.postmaster,
     onLost: (problem) => {
       ports.log.log('ERROR', `lost the leader lease: ${problem.message}`, problemFields(problem));

@@ -8,6 +8,7 @@ export type Write = Extract<Op, { kind: 'put' | 'delete' }>;
 export class Transactor {
   private readonly store: Store;
   private readonly mirror: Mirror;
+  private endWait: (() => void) | undefined;
 
   constructor(store: Store, mirror: Mirror) {
     this.store = store;
@@ -27,6 +28,19 @@ export class Transactor {
     if (outcome.kind === 'refused')
       for (const [index, key] of compared.entries()) this.mirror.learn(key, outcome.reads[index], outcome.revision);
     return outcome;
+  }
+
+  /** Like `commit`, for the routine writes of the HA loop, which makes one at a time. `interrupt` ends the wait as a timeout would. */
+  commitRoutine(compares: readonly Compare[], writes: readonly Write[]): Promise<TxnOutcome> {
+    return new Promise((resolve, reject) => {
+      this.endWait = () => resolve({ kind: 'unknown', why: 'etcd has stopped answering' });
+      this.commit(compares, writes).then(resolve, reject);
+    });
+  }
+
+  /** A leader that may be cut off must decide again at once. */
+  interrupt(): void {
+    this.endWait?.();
   }
 
   /** A linearizable read. Returns undefined if etcd does not answer. */

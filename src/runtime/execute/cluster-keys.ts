@@ -70,18 +70,20 @@ export const writeFailover: Perform<'writeFailover'> = ({ value, revision }, con
   return commit(context, [{ target: 'mod', key, revision }], [{ kind: 'put', key, value: encodeFailover(value) }]);
 };
 
-export const writeStatus: Perform<'writeStatus'> = (
+export const writeStatus: Perform<'writeStatus'> = async (
   { term, timeline, optime, confirmed, slots, retainSlots },
   context,
 ) =>
-  commit(context, leaderIsOurs(context, term), [
-    {
-      kind: 'put',
-      key: context.keys.status,
-      value: encodeStatus(optime, { slots, retainSlots, currentSite: context.self.site }),
-    },
-    lastPosition({ term, timeline, lsn: optime, final: false, confirmed }, context),
-  ]);
+  fromTxn(
+    await context.transactor.commitRoutine(leaderIsOurs(context, term), [
+      {
+        kind: 'put',
+        key: context.keys.status,
+        value: encodeStatus(optime, { slots, retainSlots, currentSite: context.self.site }),
+      },
+      lastPosition({ term, timeline, lsn: optime, final: false, confirmed }, context),
+    ]),
+  );
 
 export const writeHistory: Perform<'writeHistory'> = ({ term, entries, revision }, context) => {
   const key = context.keys.history;

@@ -24,8 +24,10 @@ export interface LeaseKeeperOptions extends GuardOrdersOptions {
   readonly peers: Peers;
   /** From this moment on, PostgreSQL must not accept writes. */
   readonly onLost: (problem: Problem) => void;
-  /** Requests a decision: renewals began to fail, the key is gone, or failsafe mode began or ended. */
+  /** Requests a decision: the key is gone, or failsafe mode began or ended. */
   readonly onChange: (reason: string) => void;
+  /** etcd has left a renewal unanswered, after answering the one before. */
+  readonly onFailing?: () => void;
   readonly onTrouble: (problem: Problem) => void;
   /** Is notified of every renewal, and may require an earlier deadline. */
   readonly watchdog?: {
@@ -413,7 +415,7 @@ export class LeaseKeeper {
   private silent(problem: Problem): Renewal {
     if (this.held !== undefined && this.held.failingSinceMs === undefined) {
       this.held = { ...this.held, failingSinceMs: this.begunMs };
-      this.options.onChange('a lease renewal failed');
+      this.options.onFailing?.();
     }
     this.askMembers();
     return this.failed(problem);

@@ -175,6 +175,7 @@ export const RULES: readonly Rule[] = [
   rule('U20', 'start read-only while etcd is unreachable', noEtcd.startReadOnly),
   rule('U25', "advance slots to the leader's positions while etcd is unreachable", noEtcd.advanceSlots),
   rule('U30', 'wait for etcd', noEtcd.waitForEtcd),
+  rule('F65', 'write nothing to etcd while cut off from it and from the synchronous standbys', suspend.awaitContact),
   rule('Y95', 'remove the record of maintenance mode', resume.forgetPause),
   rule('G10', 'refuse data that belongs to another cluster', identity.refuseForeignData),
   rule('G20', 'write the system identifier to etcd', identity.writeSystemId),

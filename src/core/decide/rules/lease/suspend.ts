@@ -5,7 +5,7 @@ import { jobHas } from '../../../model/job-kinds.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import { asWarning, type Ruling } from '../../context/ruling.ts';
-import { areCommitsCutOff } from '../../questions/lease/isolation.ts';
+import { areCommitsCutOff, isIsolatedNow } from '../../questions/lease/isolation.ts';
 
 function whyResume({ held, leader, me, paused, mayWrite }: Context, sinceMs: number): string | undefined {
   if (!mayWrite) return 'it accepts no writes';
@@ -39,4 +39,10 @@ export function suspendServer(ctx: Context): Ruling | undefined {
     ...asWarning(HA_ERRORS.postmasterSuspended()),
     steps: [{ kind: 'suspendServer', postmaster: postgres.postmaster }],
   };
+}
+
+/** Rule F65. A write to etcd would block the loop until its timeout, and so delay the suspension. */
+export function awaitContact(ctx: Context): Ruling | undefined {
+  if (ctx.primary === undefined || !isIsolatedNow(ctx)) return undefined;
+  return { why: 'waiting for an answer from etcd or the synchronous standbys', level: 'DEBUG' };
 }

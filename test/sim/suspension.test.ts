@@ -1,0 +1,113 @@
+// A cancel request on a cut-off primary, with the suspension and with each of its parts removed.
+import { expect, test } from 'vitest';
+import { Cluster } from '../../sim/cluster/cluster.ts';
+import type { SimMember } from '../../sim/cluster/member.ts';
+import { bothWays, cutLinks } from '../../sim/fault/strike.ts';
+import type { Mutant } from '../../sim/mutant/mutant.ts';
+import { advance } from '../../sim/run.ts';
+import { calmOptions } from './trace-script.ts';
+
+type Change = Pick<Mutant, 'decide' | 'guard'>;
+
+const NEVER_SUSPENDS: Change = {
+  decide: (decide) => (observation, memory) => {
+    const decision = decide(observation, memory);
+    return decision.rule === 'F60' ? { ...decision, plan: { ...decision.plan, steps: [] } } : decision;
+  },
+};
+
+const RESUMES_WITHOUT_RENEWAL: Change = {
+  decide: (decide) => (observation, memory) => {
+    const { lease, suspendedSinceMs = Infinity, nowMs } = observation;
+    const isOverdue = lease.kind === 'held' && nowMs - suspendedSinceMs > 3_000;
+    return decide(isOverdue ? { ...observation, lease: { ...lease, confirmedMs: nowMs } } : observation, memory);
+  },
+};
+
+const GUARD_NEVER_RESUMES: Change = {
+  guard: (guard) => Object.assign(guard, { noteSuspended: () => undefined }),
+};
+
+class Scene {
+  readonly cluster: Cluster;
+
+  constructor(change: Change = {}) {
+    const mutant = { name: 'suspension', without: 'at most one part of the suspension', ...change };
+    this.cluster = new Cluster({ ...calmOptions(true, true), retryTimeoutMs: 10_000 }, { isTraced: false, mutant });
+  }
+
+  async run(seconds: number): Promise<void> {
+    await advance(this.cluster, this.cluster.agenda.nowMs + seconds * 1000, { count: 0, atRest: setImmediate });
+  }
+
+  async leader(): Promise<SimMember> {
+    await this.run(30);
+    const leader = this.cluster.leader();
+    if (leader === undefined) throw new Error('the cluster has no leader');
+    return leader;
+  }
+
+  /** Cuts these members off from etcd and from all members. Returns the repair. */
+  cut(members: readonly SimMember[]): () => void {
+    const ends = ['store', ...this.cluster.members.map(({ name }) => name)];
+    const links = members.flatMap(({ name }) => ends.flatMap((end) => (end === name ? [] : bothWays(name, end))));
+    const repair = cutLinks(this, links);
+    return () => repair?.();
+  }
+}
+
+async function isCanceledCommitAcknowledged(change?: Change, delayS = 0): Promise<boolean> {
+  const scene = new Scene(change);
+  const leader = await scene.leader();
+  await scene.run(delayS);
+  const heal = scene.cut([leader]);
+  let isAcknowledged = false;
+  const cancel = leader.host.server?.commit(
+    100,
+    () => (isAcknowledged = true),
+    () => undefined,
+  );
+  await scene.run(2.5);
+  cancel?.();
+  await scene.run(4);
+  expect(scene.cluster.leader()).not.toBe(leader);
+  heal();
+  await scene.run(5);
+  expect(scene.cluster.checker.violation).toBeUndefined();
+  return isAcknowledged;
+}
+
+test('a replaced primary acknowledges no commit that is canceled 2.5 s after the cut', async () => {
+  expect(await isCanceledCommitAcknowledged()).toBe(false);
+  expect(await isCanceledCommitAcknowledged(NEVER_SUSPENDS)).toBe(true);
+  expect(await isCanceledCommitAcknowledged(RESUMES_WITHOUT_RENEWAL)).toBe(true);
+});
+
+test.each([0.3, 0.6, 0.9])('nor does it if the cut comes %d s later in the cycle of renewals', async (delayS) => {
+  expect(await isCanceledCommitAcknowledged({}, delayS)).toBe(false);
+});
+
+async function survivesOutage(killsAgent: boolean, change?: Change): Promise<boolean> {
+  const scene = new Scene(change);
+  const leader = await scene.leader();
+  const { server } = leader.host;
+  const heal = scene.cut(scene.cluster.members);
+  await scene.run(6);
+  expect(server?.suspension.sinceMs).toBeDefined();
+  if (killsAgent) leader.agent?.process.kill();
+  await scene.run(2);
+  heal();
+  await scene.run(6);
+  return (
+    scene.cluster.leader() === leader && server?.process.alive === true && server.unresponsiveSinceMs === undefined
+  );
+}
+
+test('a suspension that outlasts health_timeout is not taken for a hang', async () => {
+  expect(await survivesOutage(false)).toBe(true);
+});
+
+test('the guard resumes the postmaster of a dead agent, so that the standbys do not replace it', async () => {
+  expect(await survivesOutage(true)).toBe(true);
+  expect(await survivesOutage(true, GUARD_NEVER_RESUMES)).toBe(false);
+});
