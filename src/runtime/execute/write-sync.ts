@@ -25,7 +25,7 @@ async function commit({ leader, term, revision, writes }: SyncWrite, context: St
   const sameLeader =
     leader === undefined ? leaderIsOurs(context, term) : [{ target: 'mod', key: keys.leader, revision: term } as const];
   const compares = [...sameLeader, { target: 'mod', key: keys.sync, revision } as const];
-  const outcome = await transactor.commit(compares, writes);
+  const outcome = await transactor.commitRoutine(compares, writes);
   if (outcome.kind === 'done') unsettled.settle('sync');
   if (outcome.kind === 'unknown') unsettled.note('sync');
   return fromTxn(outcome);

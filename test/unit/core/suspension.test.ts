@@ -83,9 +83,17 @@ describe('a primary that cannot renew its lease', () => {
 });
 
 describe('a suspended postmaster', () => {
+  const guard = { kind: 'armed', term: 10, leaseId: LEASE.leaseId, deadlineMs: LEASE.deadlineMs };
   const suspended = (more) =>
     decide(
-      observation({ cluster: cluster(), postgres: writing(), lease: LEASE, suspendedSinceMs: NOW_MS - 2_000, ...more }),
+      observation({
+        cluster: cluster(),
+        postgres: writing(),
+        lease: LEASE,
+        guard,
+        suspendedSinceMs: NOW_MS - 2_000,
+        ...more,
+      }),
       memory(SERVING),
     );
   const renewed = { ...LEASE, confirmedMs: NOW_MS };
