@@ -63,6 +63,8 @@ export class Rig {
         synchronous_mode: true,
         synchronous_mode_strict: shape.isStrict,
         failsafe_mode: true,
+        // As setup does if three members may be synchronous.
+        kornak: { require_standby: shape.members === 3 && shape.tag !== 'nosync' },
         postgresql: { use_pg_rewind: true, parameters },
       },
       // PostgreSQL's default. The lab's own choice keeps the segments in the data directory, where mishaps would reach them.

@@ -17,12 +17,12 @@ test.each([
     { config, a: { ...CAUSES.commits_blocked.a, key }, b: DEAD_MACHINE, c: DEAD_MACHINE },
   ],
 ])('if %s, the alert gives the one command', (_, change) => {
-  expect(finding(change, 'commits_blocked')?.hint).toContain('kornakctl continue-alone main');
+  expect(finding(change, 'commits_blocked')?.hint).toContain('kornakctl continue-alone shop');
 });
 
 test('in strict mode, it does not offer that command', () => {
   const strict = { ...alone, config: { ...config, synchronous_mode_strict: true } };
-  expect(finding(strict, 'commits_blocked')?.hint).toContain('kornakctl list main');
+  expect(finding(strict, 'commits_blocked')?.hint).toContain('kornakctl list shop');
 });
 
 test.each([
