@@ -52,6 +52,7 @@ import { serviceStatusReporter } from './service-status.ts';
 import { withBackups } from './settings/backup-options.ts';
 import { configApiOf } from './settings/config-api.ts';
 import type { LiveConfig } from './settings/live-config.ts';
+import { announce, type AnnouncedLogin } from './settings/login-fingerprint.ts';
 import { selfOf } from './settings/self-of.ts';
 import { serverOptions } from './settings/server-options.ts';
 import { SettingsGate } from './settings/settings-gate.ts';
@@ -126,7 +127,8 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   const ports = portsOf(initial, postgres);
   const features = composeFeatures({ ...initial, postgres, log: log.of('features') }, () => runtime.runtimeApi);
   const hold: ClientHold = clientHoldOf(initial, features, () => runtime.standBack());
-  const self = selfOf(live, gate, { initialConfig: initial.initialConfig, ...place.takeover }, features);
+  const login: AnnouncedLogin = { fingerprint: undefined };
+  const self = selfOf(live, gate, { initialConfig: initial.initialConfig, ...place.takeover }, features, login);
   const runtime: Runtime = createRuntime(ports, {
     self,
     keys: keysBelow(live.now.storePrefix),
@@ -145,7 +147,10 @@ export function compose(initial: InitialState, owner: Owner): Agent {
     runtime,
     async start(isOver) {
       watchServer(crashes, new MemoryLimiter({ ...around, place: () => localPlace(postgres) }), runtimeApi, isOver);
-      const { found, isAwaited } = await checkBeforeStart(initial, ports, postgres, isOver);
+      const [{ found, isAwaited }] = await Promise.all([
+        checkBeforeStart(initial, ports, postgres, isOver),
+        announce(login, live),
+      ]);
       await gate.begin(found, isAwaited);
       if (isOver()) return;
       await listen(api, live.now);
@@ -156,6 +161,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
     duringReload: (reload) => gate.duringReload(reload),
     async reconfigure(document) {
       await putInEffect(initial, document, api, ports.peers);
+      await announce(login, live);
       gate.reloaded();
       features.wake();
     },

@@ -22,6 +22,8 @@ export interface ApiSettings {
   readonly authentication?: BasicAuthentication | undefined;
   /** Accepted too, with the same user name. */
   readonly secondPassword?: Redacted<string> | undefined;
+  /** Accepted if nothing else protects the API. Without any, the members' hosts are admitted by address. */
+  readonly defaultLogins?: readonly BasicAuthentication[];
   readonly tls?: ApiTls | undefined;
   /** Hosts, addresses and networks that may send modifying requests. */
   readonly allowlist?: readonly string[] | undefined;

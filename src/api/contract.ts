@@ -63,7 +63,8 @@ const ENDPOINTS = [
     method: 'GET',
     path: '/config',
     ...COSTLY,
-    doc: 'The dynamic configuration, with secrets shown as ***.',
+    showsMoreToAdmitted: true,
+    doc: 'The dynamic configuration, with secrets shown as ***. Without a login, so are values that are likely to be keys.',
     handle: getConfig,
   },
   { method: 'GET', path: '/metrics', ...COSTLY, doc: 'Metrics for Prometheus.', handle: getMetrics },
@@ -205,7 +206,7 @@ const AGENT_ENDPOINTS: { readonly [Name in AgentRoute as WithoutId<Name>]: Agent
   'GET /kornak/divergence': { ...OPEN, isCostly: true, handle: getDivergence },
   'DELETE /kornak/divergence': { ...GUARDED, isPatient: true, handle: deleteDivergence },
   'GET /kornak/recovery': { ...DOCUMENT, handle: getRecovery },
-  'GET /kornak/explain': { ...OPEN, isCostly: true, handle: getExplain },
+  'GET /kornak/explain': { ...OPEN, isCostly: true, showsMoreToAdmitted: true, handle: getExplain },
 };
 
 type NameOf<Line> = Line extends Endpoint ? `${Line['method']} ${Line['path']}` : never;

@@ -14,6 +14,8 @@ export interface ApiRequest {
   readonly query: Query;
   /** Empty if the endpoint takes no body, or if an optional body was not sent. */
   readonly body: JsonObject;
+  /** The caller may use the guarded routes. On an open route it is false, unless the route `showsMoreToAdmitted`. */
+  readonly isAdmitted: boolean;
 }
 
 /** The data available to a handler. */
@@ -36,8 +38,10 @@ export interface Endpoint {
   readonly method: 'GET' | 'POST' | 'PATCH' | 'PUT' | 'DELETE';
   /** Matched as a prefix, segment by segment. */
   readonly path: string;
-  /** Requires authentication, if that is configured. */
+  /** Guarded: only admitted callers may use it. */
   readonly isUnsafe: boolean;
+  /** Open, but what is likely to be a secret is masked for a caller who may not use the guarded routes. */
+  readonly showsMoreToAdmitted?: true;
   /** Members call it on each other, so they are admitted even if the allowlist omits them. */
   readonly isForMembers?: true;
   readonly body: 'none' | 'optional' | 'required';

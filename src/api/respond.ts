@@ -47,19 +47,33 @@ export async function respond(request: IncomingMessage, responder: Responder): P
   const { features } = responder;
   const endpoint = (features && featureEndpointFor(request, path, features)) ?? endpointFor(method, path);
   if (endpoint === undefined) return page(501, API_ERRORS.unsupportedMethod({ method }));
-  const refused = endpoint.isUnsafe ? await responder.admission.refusal(request, endpoint) : undefined;
-  if (refused !== undefined) responder.audit.denied(request, endpoint, refused);
-  return refused ?? answerOf(endpoint, request, responder);
+  if (!endpoint.isUnsafe && endpoint.showsMoreToAdmitted !== true) return answerOf(endpoint, request, responder, false);
+  const denial = await responder.admission.denial(request, endpoint);
+  if (denial === undefined || !endpoint.isUnsafe) return answerOf(endpoint, request, responder, denial === undefined);
+  const deny = (): Answer => {
+    responder.audit.denied(request, endpoint, denial.answer);
+    return denial.answer;
+  };
+  const { unless } = denial;
+  if (unless === undefined) return deny();
+  const checked: Endpoint['handle'] = (asked, context) =>
+    unless(asked.body) ? endpoint.handle(asked, context) : deny();
+  return answerOf({ ...endpoint, handle: checked }, request, responder, false);
 }
 
-async function answerOf(endpoint: Endpoint, request: IncomingMessage, responder: Responder): Promise<Answer> {
+async function answerOf(
+  endpoint: Endpoint,
+  request: IncomingMessage,
+  responder: Responder,
+  isAdmitted: boolean,
+): Promise<Answer> {
   const { path, search } = splitTarget(request.url ?? '/');
   const isSent = endpoint.body === 'required' || (endpoint.body === 'optional' && hasBody(request));
   const awaitTurn = async (bytes: number): Promise<boolean> =>
     isSmallBody(endpoint, bytes) || responder.turnstile.pass(request.socket.remoteAddress);
   const read = isSent ? await readBody(request, endpoint.body === 'optional', awaitTurn) : undefined;
   if (read?.kind === 'refused') return read.answer;
-  const asked = { path, query: queryFrom(search), body: read?.value ?? {} };
+  const asked = { path, query: queryFrom(search), body: read?.value ?? {}, isAdmitted };
   const record = responder.audit.asked(request, endpoint, asked);
   const work = handle(endpoint, asked, responder, request.socket.remoteAddress);
   const answer = await (endpoint.isPatient === true ? work : within(ANSWER_MS, work));
@@ -74,8 +88,9 @@ async function handle(
   from: string | undefined,
 ): Promise<Answer> {
   const { runtimeApi, turnstile, cache } = responder;
-  const { path, maxAgeMs, isCached } = endpoint;
-  const cached = (): Answer | undefined => isCached && cache.get(path, runtimeApi.snapshot(), runtimeApi.nowMs());
+  const { maxAgeMs, isCached } = endpoint;
+  const cached = (): Answer | undefined =>
+    isCached && cache.get(cacheKey(endpoint, request), runtimeApi.snapshot(), runtimeApi.nowMs());
   if (maxAgeMs !== undefined) await runtimeApi.fresh(maxAgeMs, FRESH_MS);
   const ready = cached();
   if (ready !== undefined) return ready;
@@ -100,8 +115,13 @@ async function compute(endpoint: Endpoint, request: ApiRequest, responder: Respo
     recentLog: responder.recentLog,
     features,
   });
-  if (endpoint.isCached === true && snapshot !== undefined) cache.set(endpoint.path, { snapshot, atMs, answer });
+  if (endpoint.isCached === true && snapshot !== undefined)
+    cache.set(cacheKey(endpoint, request), { snapshot, atMs, answer });
   return answer;
+}
+
+function cacheKey({ path }: Endpoint, { isAdmitted }: ApiRequest): string {
+  return isAdmitted ? `${path} admitted` : path;
 }
 
 function isSmallBody({ isForMembers }: Endpoint, bytes: number): boolean {

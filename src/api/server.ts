@@ -46,7 +46,7 @@ export function createApiServer(runtimeApi: RuntimeApi, options: ApiOptions): Ap
   let settings: ApiSettings = options;
   const meter = new Meter(options.logBacklog);
   runtimeApi.onSnapshot((snapshot) => meter.countCycle(snapshot));
-  const admission = new Admission(runtimeApi, () => settings);
+  const admission = new Admission(runtimeApi, settings);
   const user = (): string | undefined => settings.authentication?.username;
   const audit = new Audit({ name, log, user, keep: (entry) => options.onAudit?.(entry) });
   const requiresIdentity = (): boolean => user() !== undefined || (settings.tls?.verifyClient ?? 'none') !== 'none';
@@ -84,6 +84,7 @@ export function createApiServer(runtimeApi: RuntimeApi, options: ApiOptions): Ap
     async reconfigure(next) {
       await listener.listen(next);
       settings = next;
+      admission.reconfigure(next);
     },
     close: () => listener.close(),
     address: () => listener.address(),

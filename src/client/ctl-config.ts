@@ -18,6 +18,7 @@ import { withSecretFiles } from '../config/sources/secret-files.ts';
 import type { SettingMap } from '../core/settings/read-settings.ts';
 import { Refusal } from '../system/refusal.ts';
 import { dcsFromUrl } from './dcs-url.ts';
+import { loginDerivedFrom, withRolePasswords } from './role-passwords.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 import { chooseHintsFor } from '../system/setup-host.ts';
 
@@ -57,9 +58,11 @@ export function decodeCtlConfig(report: Report, options: CtlOptions, warn: (line
   reviewSecurityKeys(report, [CTL.key, ETCD.key, RESTAPI_FOR_CLIENTS.key]);
   if (dcs === undefined) reviewEtcdSecurity(etcd, report);
   for (const found of report.findings) warn(formatFinding(found));
+  const scope = textOf(document.map, 'scope');
   return {
     ...access,
-    scope: textOf(document.map, 'scope'),
+    authentication: access.authentication ?? loginDerivedFrom(report, scope),
+    scope,
     namespace: dcs?.namespace ?? textOf(document.map, 'namespace') ?? 'service',
     etcd,
     apiUrl: ownApiUrl(mapAt(document, ['restapi'])),
@@ -92,7 +95,7 @@ export async function readCtlDocument(options: CtlOptions, env: Environment): Pr
   // The user may not be allowed to read the member's other secrets.
   const document = await withSecretFiles(report, (name) => /^(ctl|etcd3|restapi\.authentication)\./.test(name));
   throwFirstError(report);
-  return { ...report, document };
+  return { ...report, document: await withRolePasswords(document, path) };
 }
 
 /** Throws Refusal if the section is invalid. */

@@ -106,6 +106,13 @@ export const API_ERRORS = {
     hint: 'use the user name and password of restapi.authentication on that member',
     isPatroniText: true,
   }),
+  // The message has the fix, because patronictl and curl show nothing else.
+  loginRequired: defineError({
+    code: 'KN4105',
+    message:
+      "a login is required: use kornakctl with a member's file, or set restapi.authentication or restapi.allowlist in the file of every member",
+    hint: "the default login is derived from the scope and the database passwords, so the client's file must have the member's current ones",
+  }),
 
   // Dynamic configuration
   noConfig: defineError({

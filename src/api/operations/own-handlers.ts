@@ -7,6 +7,7 @@ import { outcomeProblem } from './outcome-problem.ts';
 import { known } from '../../core/model/seen.ts';
 import type { Situation } from '../status/situation.ts';
 import { leaderLeaseMs } from '../../core/settings/leader-lease.ts';
+import { forAnyone } from '../status/for-anyone.ts';
 import { workFields } from '../status/status-document.ts';
 
 type Explanation = Sent<'GET /kornak/explain'>;
@@ -17,11 +18,11 @@ export const postBootstrap: Handler<'POST /kornak/bootstrap'> = async (_, { runt
   return errorText(outcome.kind === 'unknown' ? 503 : 409, outcomeProblem(outcome, API_ERRORS.bootstrapRefused));
 };
 
-export const getExplain: Handler<'GET /kornak/explain'> = (_, { runtimeApi, situation, scope, name }) => {
+export const getExplain: Handler<'GET /kornak/explain'> = ({ isAdmitted }, { runtimeApi, situation, scope, name }) => {
   const snapshot = runtimeApi.snapshot();
   if (situation === undefined || snapshot === undefined) return errorText(503, API_ERRORS.starting());
   const nowMs = runtimeApi.nowMs();
-  return json(200, {
+  const explanation: Explanation = {
     scope,
     member: name,
     age_ms: Math.round(situation.ageMs),
@@ -44,7 +45,8 @@ export const getExplain: Handler<'GET /kornak/explain'> = (_, { runtimeApi, situ
     nonsense: situation.view?.nonsense,
     events: snapshot.events,
     cluster_events: situation.view === undefined ? [] : situation.clusterEvents(),
-  });
+  };
+  return json(200, isAdmitted ? explanation : forAnyone(explanation));
 };
 
 export const getRecentLog: Handler<'GET /kornak/recent-log'> = (_, { recentLog }) => json(200, recentLog?.() ?? []);

@@ -32,6 +32,6 @@ function digest(value: string): Buffer {
   return createHash('sha256').update(value).digest();
 }
 
-function denied(problem: Problem): Answer {
+export function denied(problem: Problem): Answer {
   return { ...errorText(401, problem), headers: { 'WWW-Authenticate': 'Basic realm="Patroni"' } };
 }

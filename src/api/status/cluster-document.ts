@@ -1,5 +1,6 @@
 import type { ClusterView, Member, MemberData } from '../../core/model/cluster.ts';
 import { type Lsn, lsnToText } from '../../core/model/lsn.ts';
+import { forAnyone, restartReasonForAnyone } from './for-anyone.ts';
 
 export type MemberRoleShown = 'leader' | 'standby_leader' | 'sync_standby' | 'quorum_standby' | 'replica';
 
@@ -89,9 +90,9 @@ function memberFields({ name, role, state, data, host, port, lags }: ShownMember
     site: data.site,
     timeline: data.timeline,
     pending_restart: data.pendingRestart,
-    pending_restart_reason: data.pendingRestartReason,
+    pending_restart_reason: restartReasonForAnyone(data.pendingRestartReason),
     scheduled_restart: data.scheduledRestart,
-    tags: data.tags,
+    tags: forAnyone(data.tags),
     ...(lags === undefined
       ? {}
       : {

@@ -1,5 +1,5 @@
 import { historyRow } from '../../core/layout/history-key.ts';
-import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
+import { withoutLikelySecrets, withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import { type Answer, bare, errorText, json, page } from '../http/answer.ts';
 import { clusterDocument } from './cluster-document.ts';
@@ -37,10 +37,11 @@ export function getHistory(_: ApiRequest, { situation }: HandlerContext): Answer
   return json(200, (situation.view.history.value ?? []).map(historyRow));
 }
 
-export function getConfig(_: ApiRequest, { situation }: HandlerContext): Answer {
+export function getConfig({ isAdmitted }: ApiRequest, { situation }: HandlerContext): Answer {
   if (situation?.view === undefined) return etcdUnreachable();
   const { raw } = situation.view.config;
-  return raw === undefined ? page(502, API_ERRORS.noConfig()) : json(200, withoutSecrets(raw));
+  if (raw === undefined) return page(502, API_ERRORS.noConfig());
+  return json(200, isAdmitted ? withoutSecrets(raw) : withoutLikelySecrets(raw));
 }
 
 export async function getMetrics(

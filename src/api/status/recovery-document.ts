@@ -8,6 +8,7 @@ import type { Handler, Sent } from '../agent-api.ts';
 import { errorText, json } from '../http/answer.ts';
 import type { Situation } from './situation.ts';
 import { walReportFields } from '../../core/layout/wal-fields.ts';
+import { forAnyone } from './for-anyone.ts';
 
 /** The pg_control data and the best known WAL position, for choosing a leader after an outage. */
 export const getRecovery: Handler<'GET /kornak/recovery'> = (_, { runtimeApi, situation, scope, name }) => {
@@ -29,10 +30,10 @@ export const getRecovery: Handler<'GET /kornak/recovery'> = (_, { runtimeApi, si
     promote_command: observation.postgres.manualPromotion,
     wal: walReportFields(situation.member?.kornak?.wal),
     was_primary: wasPrimary(control, observation),
-    tags: observation.self.tags,
+    tags: forAnyone(observation.self.tags),
     never_leader: isNeverLeader(observation.self.tags),
     rule: snapshot.rule,
-    why: snapshot.why,
+    why: forAnyone({ why: snapshot.why }).why,
     store: observation.cluster.kind === 'seen' ? undefined : observation.cluster.why,
     age_ms: Math.round(situation.ageMs),
     failsafe_leader: failsafeLeaderOf(situation),

@@ -4,6 +4,7 @@ import type { MemberData, SettingsStatus } from '../../core/model/cluster.ts';
 import { hasWatchdogFailed } from '../../core/model/watchdog.ts';
 import type { Sender, SqlStatus } from '../../core/model/local-postgres.ts';
 import type { LogBacklog } from '../../ports/log.ts';
+import { forAnyone, restartReasonForAnyone } from './for-anyone.ts';
 import type { Situation } from './situation.ts';
 import { isWorkAdvancing, workText } from '../../core/model/long-work.ts';
 import type { Observation } from '../../core/model/observation.ts';
@@ -75,13 +76,13 @@ function healingFields({ healing, observation, isTestingSettings }: Situation): 
   const testing = isTestingSettings || undefined;
   if ([healing, job, work, settings, testing].every((each) => each === undefined)) return undefined;
   const { rung, tries, why } = healing ?? {};
-  return {
+  return forAnyone({
     healing: healing === undefined ? undefined : { rung, try: tries, why },
     job,
     work,
     settings,
     testing_settings: testing,
-  };
+  });
 }
 
 export function workFields({ postgres: { work }, nowMs }: Observation): Sent<'GET /kornak/explain'>['work'] {
@@ -109,10 +110,10 @@ function clusterFields({
     failsafe_mode_is_active: isFailsafe ? true : undefined,
     dcs_last_seen: storeSeenAtS,
     site: self.site,
-    tags: Object.keys(self.tags).length === 0 ? undefined : self.tags,
+    tags: Object.keys(self.tags).length === 0 ? undefined : forAnyone(self.tags),
     database_system_identifier: postgres.data.kind === 'cluster' ? postgres.data.control.systemId : undefined,
     pending_restart: member?.pendingRestart,
-    pending_restart_reason: member?.pendingRestartReason,
+    pending_restart_reason: restartReasonForAnyone(member?.pendingRestartReason),
     patroni: { version: self.version, scope: self.scope, name: self.name },
     scheduled_restart: plannedRestart(member),
     watchdog_failed: hasWatchdogFailed(observation) ? true : undefined,

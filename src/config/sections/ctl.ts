@@ -3,7 +3,10 @@ import { fileOf, flag, secret, text } from '../settings/kinds.ts';
 import { basicAuthentication } from './basic-authentication.ts';
 
 const SETTINGS = {
-  ...basicAuthentication('CTL', 'Credentials sent with requests. The default is restapi.authentication.'),
+  ...basicAuthentication(
+    'CTL',
+    'Credentials sent with requests. The default is restapi.authentication, or else the derived login.',
+  ),
   isInsecure: flag({
     key: 'insecure',
     env: 'CTL_INSECURE',

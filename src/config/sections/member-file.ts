@@ -1,5 +1,6 @@
 // The top level of a member's file. To add a setting, add an entry to its section's table in this folder and run
 // `npm run generate`. The entry's name becomes a field of that section in LocalConfig.
+import { derivedLogin } from '../../system/derived-login.ts';
 import { refuse, warn } from '../report.ts';
 import { kind, type Place, section, type ValuesOf } from '../settings/declaration.ts';
 import { parseText, text } from '../settings/kinds.ts';
@@ -76,11 +77,24 @@ export const MEMBER_FILE = section(SETTINGS, {
   finish: ({ namespace, restapi, ...values }): LocalConfig => ({
     ...values,
     storePrefix: `/${namespace}/${values.scope}/`.replaceAll(/\/+/g, '/'),
-    restapi: restapi.config,
-    ctl: ctlAccess(values.ctl, { authentication: restapi.config.authentication, caFile: restapi.caFile }),
+    ...apiAccess(restapi, values),
     kornak: { ...values.kornak, stateDir: values.kornak.stateDir ?? `${values.postgresql.dataDir}.kornak` },
   }),
 })({ key: '', isRequired: true, description: 'The configuration of one member.' });
+
+function apiAccess(
+  { config, caFile }: Values['restapi'],
+  { scope, postgresql, ctl }: Pick<Values, 'scope' | 'postgresql' | 'ctl'>,
+): Pick<LocalConfig, 'restapi' | 'ctl'> {
+  const derived = config.authentication === undefined ? derivedLogin(scope, postgresql) : undefined;
+  // A template may leave the password in ctl empty, which must not open the API.
+  const sent =
+    config.authentication === undefined && ctl.authentication?.password.reveal() ? ctl.authentication : undefined;
+  return {
+    restapi: { ...config, defaultLogins: [derived, sent].filter((login) => login !== undefined) },
+    ctl: ctlAccess(ctl, { authentication: config.authentication ?? derived, caFile }),
+  };
+}
 
 /** Patroni's placeholder for a missing synchronous standby. */
 const RESERVED_NAME = '__patroni_strict_sync_replica_placeholder__';

@@ -15,7 +15,7 @@ import {
   trimmedText,
 } from '../settings/kinds.ts';
 import { type HostPort, hostPortText } from '../values/address.ts';
-import { basicAuthentication } from './basic-authentication.ts';
+import { type BasicAuthentication, basicAuthentication } from './basic-authentication.ts';
 
 /** Stands for the protocol's default port until it is known whether TLS is on. */
 const NO_PORT = 0;
@@ -35,7 +35,10 @@ const SETTINGS = {
     env: 'RESTAPI_CONNECT_ADDRESS',
     description: 'Address and port at which other members reach this REST API.',
   }),
-  ...basicAuthentication('RESTAPI', 'Credentials required for requests that change something.'),
+  ...basicAuthentication(
+    'RESTAPI',
+    'Credentials required for guarded routes. Without them, an allowlist or verify_client, the members derive a login from scope and the database passwords.',
+  ),
   secondPassword: secret({
     key: 'second_password',
     description:
@@ -74,7 +77,8 @@ const SETTINGS = {
   )({
     key: 'allowlist',
     env: 'RESTAPI_ALLOWLIST',
-    description: 'Hosts, addresses and networks that may send requests that change something. If unset, all may.',
+    description:
+      'Hosts, addresses and networks that may use guarded routes. Without authentication, they need no login.',
   }),
   allowsMembers: flag({
     key: 'allowlist_include_members',
@@ -128,6 +132,13 @@ export interface RestapiConfig extends Omit<Values, TlsField | 'httpsHeaders' | 
   readonly apiUrl: string;
   /** undefined: plain HTTP. */
   readonly tls: RestapiTls | undefined;
+  /** Accepted if nothing else protects the API: the derived login, and the one in `ctl`. */
+  readonly defaultLogins: readonly BasicAuthentication[];
+}
+
+/** Whether the file has no password, client certificates or list of addresses for the API. */
+export function reliesOnDerivedLogin({ authentication, tls, allowlist }: RestapiConfig): boolean {
+  return authentication === undefined && (tls?.verifyClient ?? 'none') === 'none' && allowlist === undefined;
 }
 
 /** Patroni's thread settings, which have no meaning here. */
@@ -156,7 +167,7 @@ export const RESTAPI_FOR_CLIENTS = section(
   { finish: ({ authentication, auth, caFile }) => ({ authentication: authentication ?? auth, caFile }) },
 )({ key: RESTAPI.key, default: {}, description: RESTAPI.description });
 
-function finish(values: Values, place: Place): RestapiConfig {
+function finish(values: Values, place: Place): Omit<RestapiConfig, 'defaultLogins'> {
   const { certFile, keyFile, keyPassword, caFile, ciphers, verifyClient, httpsHeaders, auth, ...rest } = values;
   const given = withDefaultPort(rest.connectAddress, certFile === undefined ? 80 : 443);
   const connectAddress = settledConnectAddress(given, rest.listen, below(place, 'connect_address'));

@@ -8,7 +8,7 @@ const SECRET_KEY =
   /(^|[_.-])((ssl)?pass(word|wd|phrase)?|secret|token|(api|access|secret|license)[-_]?key)$|^auth(orization)?$|passphrase_command$/i;
 /** They have no effect in /config, but may have been put there. This layer cannot read their declarations. */
 const ALERT_SECRET = /\balerts\.(heartbeat_url|channels\..*(url|headers\..*))$/;
-/** These often hold a secret, but not always, so they are hidden only in a copy that nobody compares or writes back. */
+/** These often hold a secret, but not always, so they are hidden only from viewers and from callers without a login. */
 const LIKELY_SECRET_KEY = /(secret|token|_key)$/i;
 /** Matches `ENCRYPTION_KEY=x` and `--encryption-key x` in a command. */
 const AFTER_KEY = /((?:[_-]key=|--[\w-]{1,64}[_-]key\s{1,8}))(?:'[^']*'|"[^"]*"|[^\s'"])+/gi;
@@ -23,9 +23,9 @@ export function withoutSecrets(document: SettingMap): SettingMap {
   return changedMap(document, [], shown);
 }
 
-/** Like `withoutSecrets`, but it masks more. `withSecretsOf` cannot restore the result. */
+/** Like `withoutSecrets`, but it masks more. */
 export function withoutLikelySecrets(document: SettingMap): SettingMap {
-  return changedMap(document, [], (value, path) => shownToViewers(shown(value, path), path));
+  return changedMap(document, [], shownToAnyone);
 }
 
 export function shownToViewers(value: string | number, path: readonly string[]): string | number {
@@ -46,19 +46,32 @@ export function withSecretsOf(
   const originals = new Map<string, Set<unknown>>();
   const places = new Set<string>();
   changedMap(stored, [], (value, path) => {
-    const key = JSON.stringify([path, shown(value, path)]);
-    if (shown(value, path) !== value) places.add(path.join('.'));
-    return originals.set(key, (originals.get(key) ?? new Set()).add(value));
+    for (const form of [shown(value, path), shownToAnyone(value, path)]) {
+      const key = JSON.stringify([path, form]);
+      if (form !== value) places.add(path.join('.'));
+      originals.set(key, (originals.get(key) ?? new Set()).add(value));
+    }
+    return value;
   });
   const unknown: string[] = [];
   const value = changedMap(given, [], (text, path) => {
-    if (!places.has(path.join('.')) || !String(text).includes(HIDDEN)) return text;
+    if (!String(text).includes(HIDDEN) || !(places.has(path.join('.')) || hidesSecret(String(text), path))) return text;
     const [secret, other] = originals.get(JSON.stringify([path, text])) ?? [];
     if (secret === undefined || other !== undefined)
       unknown.push(`${path.join('.')}: ${HIDDEN} is a masked secret; replace it with the real value`);
     return secret ?? text;
   });
   return { value, unknown };
+}
+
+/** Whether a mask is where a secret would be, as in a copy from another cluster or from before the secret was removed. */
+function hidesSecret(text: string, path: readonly string[]): boolean {
+  const filled = text.replaceAll(HIDDEN, 'x');
+  return shownToAnyone(filled, path) !== filled;
+}
+
+function shownToAnyone(value: string | number, path: readonly string[]): string | number {
+  return shownToViewers(shown(value, path), path);
 }
 
 function shown(value: string | number, path: readonly string[]): string | number {

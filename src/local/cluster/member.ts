@@ -12,6 +12,7 @@ import { withTimeout } from '../wait.ts';
 import { newClient, type Row, type SqlTarget } from '../writer/session.ts';
 import { abortProcesses, allOf, type MemberProcesses, memberProcesses } from './member-processes.ts';
 import { type AgentCommand, KORNAK, type Product } from './product.ts';
+import { derivedLoginHeader } from './rest-login.ts';
 
 export const PASSWORDS = { superuser: 'sup-3r-s3cret', replication: 'r3pl-s3cret', rewind: 'r3w1nd-s3cret' } as const;
 
@@ -182,9 +183,15 @@ export class Member {
     return readFile(this.logFile, 'utf8').catch(() => '');
   }
 
+  /** For guarded routes, unless the member's file sets a login of its own. */
+  loginHeader(): Promise<Readonly<Record<string, string>>> {
+    return derivedLoginHeader(this.file);
+  }
+
   async api(path: string, { method = 'GET', body, timeoutMs = 30_000 }: ApiRequest = {}): Promise<ApiResponse> {
     const response = await fetch(`http://${this.host.controlAddress}:${this.apiPort}${path}`, {
       method,
+      headers: await this.loginHeader(),
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       signal: AbortSignal.timeout(timeoutMs),
     });

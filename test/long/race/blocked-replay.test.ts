@@ -3,6 +3,7 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { apiClient } from '../../../src/api/client.ts';
+import { load } from '../../../src/config/load.ts';
 import { LONG_LEASE, ownCluster, startMembers, startPair } from '../../support/cluster-fixtures.ts';
 import { decides } from '../../support/decisions.ts';
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
@@ -40,7 +41,8 @@ test('a switchover to a blocked replica is refused with the reason, and a manual
 
   const url = `http://127.0.0.1:${replica.apiPort}/switchover`;
   const body = { leader: leader.name, candidate: replica.name };
-  const reply = apiClient({})({ method: 'POST', url, body, budgetMs: 60_000 });
+  const { config } = await load([replica.file], {});
+  const reply = apiClient({ ...config?.ctl })({ method: 'POST', url, body, budgetMs: 60_000 });
   await decides(leader, 'S36');
   await leader.sql('INSERT INTO orders VALUES (1)');
   expect(await reply).toMatchObject({ status: 503, body: 'Switchover failed', cause: { code: 'KN7303' } });

@@ -52,6 +52,7 @@ async function healthyLeader(cluster: TestCluster): Promise<TestMember> {
 /** The first line of the heartbeat stream. */
 async function heartbeatOf(member: TestMember): Promise<string> {
   const answer = await fetch(`http://127.0.0.1:${member.apiPort}/kornak/heartbeat`, {
+    headers: await member.loginHeader(),
     signal: AbortSignal.timeout(5_000),
   });
   for await (const part of answer.body ?? []) return new TextDecoder().decode(part as Uint8Array);

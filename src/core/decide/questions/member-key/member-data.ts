@@ -139,9 +139,10 @@ function freeSpaceOf(ctx: Context): Pick<KornakCapabilities, 'walFreeMiB' | 'wal
 function kornakOf(ctx: Context): KornakCapabilities {
   const unfit = unfitOf(ctx);
   const unfenced = unfencedCount(ctx);
+  const { loginFingerprint } = ctx.obs.self;
   return {
     protocol: CAPABILITIES.protocol,
-    can: CAPABILITIES.can,
+    can: loginFingerprint === undefined ? CAPABILITIES.can : [...CAPABILITIES.can, loginFingerprint],
     ...(unfit === undefined ? {} : { unfit: unfit.kind }),
     ...freeSpaceOf(ctx),
     ...(unfenced === 0 ? {} : { unfenced }),
