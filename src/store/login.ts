@@ -20,6 +20,11 @@ export class Login {
     return this.#token;
   }
 
+  /** Requests carry no login, because there is none or etcd has no authentication. */
+  get isAnonymous(): boolean {
+    return this.credentials === undefined || this.#isOff;
+  }
+
   /** The credentials, if a login is needed now. */
   due(): Credentials | undefined {
     return this.#token === undefined && !this.#isOff ? this.credentials : undefined;

@@ -290,7 +290,7 @@ describe('settings', () => {
 describe('security', () => {
   it('names a REST API without authentication', async () => {
     const restore = await change(replica, { restapi: { authentication: null } });
-    const finding = await doctor.finds('api-unauthenticated');
+    const finding = await doctor.finds('api-admits-hosts');
     await restore();
     await doctor.follow(finding);
     await doctor.findsNothing();

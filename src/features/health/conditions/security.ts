@@ -1,5 +1,13 @@
-// The REST API, pg_hba.conf, the rights of logins, and the firewall.
-import { type Condition, type Conditions, eachMember, type Severity, wholeCluster } from '../condition.ts';
+// The REST API, etcd's login, pg_hba.conf, the rights of logins, and the firewall.
+import { fingerprintOf } from '../../../core/model/login-fingerprint.ts';
+import {
+  type Condition,
+  type Conditions,
+  eachMember,
+  type Severity,
+  type Symptom,
+  wholeCluster,
+} from '../condition.ts';
 import type { HbaRule } from '../facts/inspection.ts';
 import { bySetup, ctl } from '../fixes.ts';
 import { inspected, type Snapshot, startupOf } from '../snapshot.ts';
@@ -17,6 +25,31 @@ const RESTORE_FILES = "Let setup restore the members' files.";
 export const SECURITY_CONDITIONS = {
   api_exposed: { ...OPEN_API, title: 'REST API open to the network', severity: 'critical', detect: openApi(false) },
   api_unauthenticated: { ...OPEN_API, title: 'REST API without a login', severity: 'warning', detect: openApi(true) },
+  api_admits_hosts: {
+    title: "REST API open to the members' hosts",
+    severity: 'warning',
+    about: 'cluster',
+    quiet: 'advice',
+    hint: 'upgrade all members, and give their files the same database passwords. Or set restapi.authentication with the same username and password in the file of every member, and reload them',
+    detect: wholeCluster(hostsAdmitted),
+  },
+  etcd_open: {
+    title: 'etcd open to the network',
+    severity: 'warning',
+    about: 'cluster',
+    quiet: 'advice',
+    hint: "create a user in etcd, put it into etcd3.username and etcd3.password of every member and router, reload them, and then turn on etcd's authentication",
+    detect: wholeCluster(({ etcd }) => {
+      if (etcd?.open_urls === undefined) return etcd?.has_quorum === true ? [] : undefined;
+      const summary = 'etcd needs no login, so whoever reaches it can change the cluster and run commands as postgres';
+      return [
+        {
+          summary,
+          evidence: [`it serves clients without a password or a certificate at ${etcd.open_urls.join(', ')}`],
+        },
+      ];
+    }),
+  },
   hba_invalid: hba(
     'invalid',
     'critical',
@@ -119,7 +152,9 @@ export const SECURITY_CONDITIONS = {
 
 function openApi(isRestricted: boolean): Condition['detect'] {
   return wholeCluster((snapshot) => {
-    const open = inspected(snapshot).filter(({ api }) => !api.is_authenticated && api.is_restricted === isRestricted);
+    const open = inspected(snapshot).filter(
+      ({ api }) => !api.is_authenticated && api.is_restricted === isRestricted && api.has_default_access !== true,
+    );
     if (open.length === 0) return [];
     const summary = `the REST API of ${open.map(({ name }) => name).join(', ')} needs no authentication, so whoever reaches it can run commands as postgres`;
     const evidence = open.map(
@@ -128,6 +163,25 @@ function openApi(isRestricted: boolean): Condition['detect'] {
     );
     return [{ summary, evidence, commands: [ctl('reload', snapshot.cluster)], ...bySetup(snapshot, RESTORE_FILES) }];
   });
+}
+
+/** The agents decide this from the same fingerprints. */
+function hostsAdmitted(snapshot: Snapshot): readonly Symptom[] {
+  const keys = snapshot.view?.members ?? [];
+  const fingerprints = new Map(keys.map(({ name, data }) => [name, fingerprintOf(data)]));
+  const logins = [...new Set(fingerprints.values())];
+  const open = inspected(snapshot).filter(
+    ({ api }) => api.has_default_access === true && (!api.is_authenticated || logins.length > 1),
+  );
+  if (open.length === 0) return [];
+  const summary = `the REST API of ${open.map(({ name }) => name).join(', ')} admits every account on the members' hosts, because the members have no common login`;
+  const evidence = logins.map((login) => {
+    const names = keys.flatMap(({ name }) => (fingerprints.get(name) === login ? [name] : [])).join(', ');
+    return login === undefined
+      ? `${names}: Patroni, an older Kornak, other restapi settings, or no database password in the file`
+      : `${names}: one derived login`;
+  });
+  return [{ summary, evidence, commands: [ctl('reload', snapshot.cluster)], ...bySetup(snapshot, RESTORE_FILES) }];
 }
 
 function isWorldOpen({ address, netmask }: HbaRule): boolean {

@@ -8,6 +8,8 @@ export interface EtcdHealth {
   readonly member_count: number | null;
   /** NOSPACE or CORRUPT. */
   readonly alarms: readonly string[];
+  /** Its addresses in the network, if it has admitted this client without a password or a certificate. */
+  readonly open_urls?: readonly string[];
 }
 
 export interface EndpointHealth {

@@ -1,4 +1,5 @@
 import type { LocalConfig } from '../../../config/local-config.ts';
+import { isLoopback } from '../../../config/values/address.ts';
 import { isRecord } from '../../../core/basics/json-record.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { withMembers } from '../../../store/discovery.ts';
@@ -6,6 +7,7 @@ import { etcdOptionsOf } from '../../../store/etcd-access.ts';
 import type { EtcdOptions } from '../../../store/etcd-options.ts';
 import { Gateway } from '../../../store/gateway.ts';
 import { HttpLine } from '../../../store/http-line.ts';
+import { listFrom } from '../../../store/json-record.ts';
 import { Login } from '../../../store/login.ts';
 import { readTls } from '../../../store/tls-material.ts';
 import { systemAuthorities } from '../../../system/trust-store.ts';
@@ -25,6 +27,10 @@ export interface ProbeTarget {
 export async function memberEtcdProbe({ etcd, storePrefix }: LocalConfig, clock: Clock): Promise<EtcdProbe> {
   const options = await etcdOptionsOf(etcd, clock, systemAuthorities);
   return new EtcdProbe({ options, key: storePrefix, isFixed: etcd.isFixed });
+}
+
+function isInNetwork(url: string): boolean {
+  return URL.canParse(url) && !isLoopback(new URL(url).hostname.replaceAll(/[[\]]/g, ''));
 }
 
 /** Checks every etcd member in parallel. Keep one probe for repeated checks, because it reuses its connections. */
@@ -59,16 +65,30 @@ export class EtcdProbe {
     const known = [...new Set(options.endpoints)];
     const others = isFixed ? [] : withMembers(known, this.#members, reached).slice(known.length);
     const results = [...configured, ...(await this.#checkAll(others, startMs + budgetMs))];
+    const open = this.#openUrls(results);
     return {
       has_quorum: results.some(({ health }) => health.state === 'healthy'),
       endpoints: results.map(({ health }) => health),
       member_count: this.#members?.filter((member) => isRecord(member) && member['isLearner'] !== true).length ?? null,
       alarms: [...new Set(results.flatMap(({ alarms }) => alarms))],
+      ...(open.length > 0 && { open_urls: open }),
     };
   }
 
   close(): void {
     for (const check of this.#checks.values()) check.close();
+  }
+
+  /** etcd lets an anonymous client do everything or nothing, so a read shows that it could write. */
+  #openUrls(results: readonly EndpointResult[]): readonly string[] {
+    const read = results.flatMap(({ health }) => (health.state === 'healthy' ? [health.url] : []));
+    const anonymous = read.filter((url) => url.startsWith('http:') || this.#target.options.tls?.cert === undefined);
+    if (!this.#login.isAnonymous || anonymous.length === 0) return [];
+    // A client on loopback learns the other addresses from etcd. Those with TLS may need a certificate.
+    const advertised = (this.#members ?? [])
+      .flatMap((member) => (isRecord(member) ? listFrom(member['clientURLs']) : []))
+      .filter((url): url is string => typeof url === 'string' && url.startsWith('http:'));
+    return [...new Set([...anonymous, ...advertised])].filter(isInNetwork);
   }
 
   #checkAll(endpoints: readonly string[], endMs: number): Promise<EndpointResult[]> {

@@ -30,8 +30,10 @@ const API_PROTECTION = z.object({
   listen: z.string(),
   /** Changes need a password or a client certificate. */
   is_authenticated: z.boolean(),
-  /** It listens on a loopback address or has an allowlist. */
+  /** It listens on a loopback address, or admits only some addresses without a login. */
   is_restricted: z.boolean(),
+  /** Its file has no protection of its own, so it admits the members' hosts while they lack a common login. */
+  has_default_access: z.boolean().optional(),
   is_tls: z.boolean(),
   verifies_peers: z.boolean(),
 });

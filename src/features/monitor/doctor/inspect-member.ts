@@ -3,6 +3,7 @@ import { realpath } from 'node:fs/promises';
 import { ownVersion } from '../../../client/own-version.ts';
 import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
 import type { LocalConfig } from '../../../config/local-config.ts';
+import { reliesOnDerivedLogin } from '../../../config/sections/restapi.ts';
 import { hostPortText } from '../../../config/values/address.ts';
 import { recordField } from '../../../core/layout/fields.ts';
 import { deadlineIn, within } from '../../../system/deadline.ts';
@@ -143,10 +144,14 @@ function isLoopback(host: string): boolean {
 }
 
 function apiProtection({ restapi, kornak }: LocalConfig): ApiProtection {
+  const hasDefaultAccess = reliesOnDerivedLogin(restapi) && !restapi.allowsMembers;
+  const hasOwnLogin = restapi.authentication !== undefined || (restapi.tls?.verifyClient ?? 'none') !== 'none';
   return {
     listen: hostPortText(restapi.listen),
-    is_authenticated: restapi.authentication !== undefined || (restapi.tls?.verifyClient ?? 'none') !== 'none',
-    is_restricted: isLoopback(restapi.listen.host) || restapi.allowlist !== undefined || restapi.allowsMembers,
+    is_authenticated: hasOwnLogin || (hasDefaultAccess && restapi.defaultLogins.length > 0),
+    is_restricted:
+      isLoopback(restapi.listen.host) || restapi.allowlist !== undefined || restapi.allowsMembers || hasDefaultAccess,
+    has_default_access: hasDefaultAccess,
     is_tls: restapi.tls !== undefined,
     verifies_peers: kornak.verifiesPeers,
   };
