@@ -39,13 +39,19 @@ export const SECURITY_CONDITIONS = {
     about: 'cluster',
     quiet: 'advice',
     hint: "create a user in etcd, put it into etcd3.username and etcd3.password of every member and router, reload them, and then turn on etcd's authentication",
-    detect: wholeCluster(({ etcd }) => {
+    detect: wholeCluster((snapshot) => {
+      const { etcd } = snapshot;
       if (etcd?.open_urls === undefined) return etcd?.has_quorum === true ? [] : undefined;
       const summary = 'etcd needs no login, so whoever reaches it can change the cluster and run commands as postgres';
+      const evidence = [`it serves clients without a password or a certificate at ${etcd.open_urls.join(', ')}`];
       return [
         {
           summary,
-          evidence: [`it serves clients without a password or a certificate at ${etcd.open_urls.join(', ')}`],
+          evidence,
+          ...bySetup(
+            snapshot,
+            'Create a user in etcd, name it in etcd.existing of the cluster file, apply that, and then turn on authentication.',
+          ),
         },
       ];
     }),
