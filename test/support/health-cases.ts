@@ -599,6 +599,10 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   known_fault: inspection({ known_faults: ['PgBouncer 1.23.0 can crash after a reload (fixed in 1.23.1)'] }),
   support_ended: inspection({ platform: { distribution: 'debian 11', node_version: '20.19.0' } }),
   api_exposed: inspection({ api: { ...API, is_authenticated: false, is_restricted: false } }),
+  api_admits_hosts: inspection({ api: { ...API, is_authenticated: false, has_default_access: true } }),
+  etcd_open: {
+    more: { etcd: { has_quorum: true, member_count: 3, alarms: [], endpoints: [], open_urls: ['http://a:2379'] } },
+  },
   api_unauthenticated: inspection({ api: { ...API, is_authenticated: false } }),
   config_file_invalid: facts({ broken_files: [{ program: 'agent', file: '/etc/a.yml', problem: 'is empty' }] }),
   errors_uncounted: inspection({ unreadable_language: 'PostgreSQL does not log in English' }),

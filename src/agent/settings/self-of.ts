@@ -10,10 +10,17 @@ export function selfOf(
   gate: SettingsGate,
   found: Pick<Self, 'initialConfig' | 'unmanagedPid' | 'isFromPatroni'>,
   features: { readonly failure: string | undefined },
+  login: { readonly fingerprint: string | undefined },
 ): Self {
   return viewOf(
-    () => [live.outcome, gate.published, features.failure],
-    () => ({ ...configured(live.outcome), ...gate.published, ...found, featureHostFailure: features.failure }),
+    () => [live.outcome, gate.published, features.failure, login.fingerprint],
+    () => ({
+      ...configured(live.outcome),
+      ...gate.published,
+      ...found,
+      featureHostFailure: features.failure,
+      loginFingerprint: login.fingerprint,
+    }),
   );
 }
 

@@ -17,6 +17,8 @@ export interface Self {
   readonly site?: string | undefined;
   readonly connUrl: string;
   readonly apiUrl: string;
+  /** Of the REST login that this member sends, if its API relies on the derived one. */
+  readonly loginFingerprint?: string | undefined;
   /** The URL of a connection pooler in front of PostgreSQL. */
   readonly proxyUrl?: string | undefined;
   readonly version: string;

@@ -33,12 +33,16 @@ async function replace(cluster: TestCluster, member: TestMember, program: AgentC
 /** Moves every member to `program`. `control` is the command-line client of the product being moved to. */
 async function migrate(cluster: TestCluster, program: AgentCommand, control: string): Promise<void> {
   const leader = await healthyLeader(cluster);
-  const ctl = async (line: string): Promise<string> => {
-    const { stdout, stderr } = await ran([control, '-c', leader.file, ...line.split(' ')]);
+  const ctl = async (line: string, client = control): Promise<string> => {
+    const { stdout, stderr } = await ran([client, '-c', leader.file, ...line.split(' ')]);
     return stdout + stderr;
   };
   const candidate = cluster.others(leader)[0]?.name;
-  expect(await ctl(`restart demo ${candidate} --force`)).toContain(`Success: restart on member ${candidate}`);
+  // Patroni's client has no login, so it is admitted only while a member runs Patroni.
+  if (program === patroniCommand) expect(await ctl(`restart demo ${candidate} --force`)).toContain('restapi.allowlist');
+  expect(await ctl(`restart demo ${candidate} --force`, 'kornakctl')).toContain(
+    `Success: restart on member ${candidate}`,
+  );
   expect(await ctl(`reload demo ${candidate} --force`)).toContain('Reload request received');
   await healthyLeader(cluster);
   for (const member of cluster.others(leader)) await replace(cluster, member, program);

@@ -5,6 +5,7 @@ import { isAtLeast } from '../../../src/features/repository/pgbackrest/run.ts';
 import { kornakAt } from '../../../src/local/cluster/product.ts';
 import { run } from '../../../src/local/process/run.ts';
 import { LONG_LEASE, ownCluster, startPair } from '../../support/cluster-fixtures.ts';
+import { WITH_API_LOGIN } from '../../support/doctor.ts';
 import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-checkout.ts';
 
 const LINES = [
@@ -50,7 +51,10 @@ test
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
   async (version) => {
     const release = kornakAt(await buildRelease(version));
-    const { leader } = await startPair(await ownCluster({ members: ['a', 'b'], dcs: { kornak: LONG_LEASE } }));
+    const cluster = await ownCluster({ members: ['a', 'b'], dcs: { kornak: LONG_LEASE } });
+    // An older kornakctl does not know the derived login.
+    for (const member of cluster.members) await member.edit(WITH_API_LOGIN);
+    const { leader } = await startPair(cluster);
     const codes = [];
     for (const line of isAtLeast(version, '0.7.0') ? [...LINES, ...SINCE_0_7] : LINES) {
       const before = await run(release.ctl(leader.file, ...line.split(' ')));

@@ -7,13 +7,14 @@ import { TASK_ROUTES } from '../../../src/features/host/routes.ts';
 import { FEATURES } from '../../../src/features/registry.ts';
 import { DASHBOARD_ROUTES, REST_ROUTES } from '../../support/access-table.ts';
 
-test('every route of the REST API has a row, and only those for anyone are open', async () => {
+const features = await Promise.all(Object.values(FEATURES).map((load) => load()));
+
+test('every route of the REST API has a row, and only those for anyone are open', () => {
   const documented = CONTRACT.map((endpoint) => ({ endpoint, routes: documentedRoutes(endpoint) }));
   const own = [
     HEALTH_CHECK,
     ...documented.flatMap(({ endpoint, routes }) => (routes.length > 0 ? routes : [endpoint])),
   ];
-  const features = await Promise.all(Object.values(FEATURES).map((load) => load()));
   const forwarded = [...features, { name: ':feature', routes: TASK_ROUTES }].flatMap(({ name, routes = [] }) =>
     routes.map(({ method, path }) => ({ method, path: `/kornak/${name}${path}`, isUnsafe: true })),
   );
