@@ -201,6 +201,8 @@ export class InstalledCluster {
       `nodes: { ${this.nodes.map(({ name, address }) => `${name}: ${address}`).join(', ')} }`,
       'databases: { shop: { owner: shop } }',
       ...(routed === undefined ? [] : ['allowed_clients: [10.0.0.0/24]']),
+      // The application's machine asks the REST API.
+      ...(/^firewall:/m.test(more) ? [] : ['firewall: false']),
     ];
     await writeFile(file, [...lines, more, ''].join('\n'));
     for (const [name, text] of Object.entries(secrets)) {

@@ -12,6 +12,7 @@ import { recipientsOnlyIn } from './cluster-file/secrets-section.ts';
 import { completeSecrets } from './credentials/complete-secrets.ts';
 import { accessing } from './cluster-file/accessing.ts';
 import { secretsDirOf } from './credentials/directory.ts';
+import { impliedProtectionNotes, newClusterSecrets, withImpliedProtection } from './credentials/implied-protection.ts';
 import { loadSecrets, readCopies, storeSecrets } from './credentials/store.ts';
 import { type Blueprint, fixedSettings } from './render/blueprint.ts';
 import { checkConfigs } from './render/check-configs.ts';
@@ -21,17 +22,20 @@ import { finalBlueprint, hostSetup } from './render/host-setup.ts';
 const ASSUMED_VERSION = 15;
 
 export async function render(file: string, out: string, terminal: Terminal): Promise<number> {
-  const spec = await readClusterFile(file);
+  const written = await readClusterFile(file);
   if (existsSync(out) && (await accessing(out, () => readdir(out))).length > 0)
     throw new Refusal(SETUP_ERRORS.outputExists({ path: out }));
-  const { hosts } = spec;
-  const dir = secretsDirOf(file, spec.name);
-  if (spec.recipients.length > 0) {
+  const { hosts } = written;
+  const dir = secretsDirOf(file, written.name);
+  if (written.recipients.length > 0) {
     // This command has no prompt, so it gives nobody access.
-    const names = recipientsOnlyIn(spec.recipients, (await readCopies(dir, spec)).lastRecipients).join(', ');
+    const names = recipientsOnlyIn(written.recipients, (await readCopies(dir, written)).lastRecipients).join(', ');
     if (names !== '') throw new Refusal(SECRETS_ERRORS.unconfirmedRecipients({ names }));
   }
-  const secrets = await completeSecrets({ spec, dir, stored: await loadSecrets(dir, spec), hosts, now: new Date() });
+  const loaded = await loadSecrets(dir, written);
+  const stored = new Map([...loaded, ...newClusterSecrets(written, [], loaded)]);
+  const spec = withImpliedProtection(written, [], stored);
+  const secrets = await completeSecrets({ spec, dir, stored, hosts, now: new Date() });
   const fixed = fixedSettings(spec, spec.postgres.version ?? ASSUMED_VERSION);
   const blueprint = finalBlueprint({ spec, fixed, secrets, hardware: undefined });
   checkConfigs(blueprint);
@@ -43,6 +47,7 @@ export async function render(file: string, out: string, terminal: Terminal): Pro
   terminal.out(
     `${join(out, 'HOST.yml')} lists a host's packages, the owners of its files, and its services in starting order.`,
   );
+  for (const note of impliedProtectionNotes(spec, dir)) terminal.out(note);
   if (spec.postgres.version === undefined)
     terminal.out(`PostgreSQL ${ASSUMED_VERSION} is assumed. Set postgresql.version for another.`);
   terminal.out(

@@ -78,6 +78,12 @@ export const REBUILD_ERRORS = {
     message: '{host} is part of a rehearsal, but {other} is not',
     hint: "reinstall a rehearsal's machine before you use it in another cluster",
   }),
+  repositoryInUse: defineError({
+    code: 'KN2724',
+    message:
+      '{repository} already has backups of {found}, and the cluster file does not say whether they are encrypted',
+    hint: 'add a passphrase or "encrypt: false" to the backup section; to restore those backups, also add --from-backup',
+  }),
   nodeFailed: defineError({
     code: 'KN2720',
     message: '{host} could not {work}: {detail}',

@@ -5,14 +5,17 @@ import { join } from 'node:path';
 import { repositoriesOf } from '../../config/features/backup.ts';
 import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
+import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { testAccess } from '../../features/repository/pgbackrest/access-test.ts';
 import { stanzaOf } from '../../features/repository/pgbackrest/config.ts';
 import { writeRepository } from '../../features/repository/pgbackrest/repository.ts';
+import { runPgBackRest } from '../../features/repository/pgbackrest/run.ts';
 import { settingsFor } from '../../features/repository/settings.ts';
 import { programFailure, runProgram } from '../../system/run-program.ts';
 import { hostLabel } from '../cluster-file/cluster-spec.ts';
 import { memberBackup } from '../cluster-file/repositories.ts';
+import { linesOf } from '../observe/host-facts.ts';
 import type { Action } from '../plan/step.ts';
 import { type CallContext, defineCall } from '../remote/call.ts';
 import { binDir as binDirOf } from '../render/layout.ts';
@@ -50,6 +53,35 @@ async function testRepository(request: Request, { deadline }: CallContext): Prom
   } finally {
     await rm(dir, { recursive: true, force: true });
   }
+}
+
+/** The first repository that has stanzas, and their names. */
+export const FIND_STANZAS = defineCall({
+  name: 'list the backups in the repository',
+  user: 'postgres',
+  async run({ cluster, local }: Pick<Request, 'cluster' | 'local'>, { deadline }) {
+    const dir = await mkdtemp(join(tmpdir(), 'kornak-repository-'));
+    try {
+      for (const [, settings] of repositoriesOf(settingsFor({ local: { kornak: { backup: local } }, shared: {} }))) {
+        const stanza = stanzaOf(settings, cluster);
+        const repository = await writeRepository({ settings, stanza, dir }, undefined, deadline);
+        const names = linesOf(await runPgBackRest(repository, { command: 'repo-ls', args: ['backup'], deadline }));
+        if (names.length > 0) return { repository: repository.location, found: names.join(', ') };
+      }
+      return undefined;
+    } finally {
+      await rm(dir, { recursive: true, force: true });
+    }
+  },
+});
+
+/** A key may be unable to list other stanzas, so a failure only warns. pgBackRest writes to no stanza that the passphrase does not open. */
+export async function checkRepositoriesAreEmpty(runner: StepRunner): Promise<void> {
+  const { spec, secrets, warn } = runner.context;
+  const local = memberBackup(spec, (name) => secretLine(secrets, name));
+  const result = await runner.tryCall(FIND_STANZAS, { cluster: spec.name, local });
+  if (result.kind !== 'answered') warn(`The repository could not be checked for earlier backups: ${result.why}`);
+  else if (result.value !== undefined) throw new KornakError(REBUILD_ERRORS.repositoryInUse(result.value));
 }
 
 export async function checkRepository(

@@ -31,7 +31,7 @@ import {
   grantSchedulerAccess,
 } from './access-actions.ts';
 import { holdAt } from './alert-holds.ts';
-import { checkRepository } from './check-repository.ts';
+import { checkRepositoriesAreEmpty, checkRepository } from './check-repository.ts';
 import * as cluster from './cluster-actions.ts';
 import { deleteMemberKey, joinEtcd, leaveEtcd, restartEtcd, waitEtcd } from './etcd-actions.ts';
 import type { SetupOperation } from './recorded.ts';
@@ -61,6 +61,7 @@ const EXECUTORS: Executors<CommonAction> = {
   dataDirectory: (runner, { path }) => runner.change(script('apply/directory.sh', 'data', path, stateDirOf(path))),
   repositoryDirectory: (runner, { path }) => runner.change(script('apply/directory.sh', 'repository', path)),
   checkRepository,
+  checkRepositoriesAreEmpty,
   files: (runner, { changes, pending }) => writeFiles(runner, changes, pending),
   start: (runner, { unit }) => runner.change(startScript(unit), undefined, unit),
   reload: (runner, { unit }) => reloadService(runner, unit),

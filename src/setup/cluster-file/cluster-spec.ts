@@ -138,6 +138,8 @@ export interface ClusterSpec {
   readonly existingEtcd: ExistingEtcd | undefined;
   /** As in a member's file, with `{secret: NAME}` in place of each secret. */
   readonly backup: JsonRecord | undefined;
+  /** The passphrase in `backup` is not from the file. */
+  readonly hasImpliedPassphrase?: boolean;
   readonly alerts: JsonRecord | undefined;
   readonly probe: JsonRecord | undefined;
   readonly checksums: JsonRecord | undefined;
@@ -157,6 +159,8 @@ export interface ClusterSpec {
   readonly firewall:
     | { readonly admins: readonly string[]; readonly publicPorts?: readonly number[] | undefined }
     | undefined;
+  /** If false, `firewall` depends on how the cluster was created. See `withImpliedProtection`. */
+  readonly statesFirewall: boolean;
   readonly ssh: SshSettings;
 }
 

@@ -319,7 +319,10 @@ export const CLUSTER_FILE = plainSection({
   ),
   etcd: ETCD({ key: 'etcd', default: {}, description: 'etcd.' }),
   proxy: PROXY({ key: 'proxy', default: {}, description: 'HAProxy and PgBouncer.' }),
-  backup: featureSection(BACKUP_SETTINGS, "As kornak.backup in a member's file. Write each secret as {secret: NAME}."),
+  backup: featureSection(
+    BACKUP_SETTINGS,
+    "As kornak.backup in a member's file. Write each secret as {secret: NAME}. A new cluster gets a generated passphrase, unless this names one or has encrypt: false.",
+  ),
   alerts: featureSection(ALERTS_SETTINGS, "As kornak.alerts in a member's file. Write each secret as {secret: NAME}."),
   checksums: featureSection(CHECKSUMS_SETTINGS, "As kornak.checksums in a member's file."),
   cache: featureSection(CACHE_SETTINGS, "As kornak.cache in a member's file, except that warm is true by default."),
@@ -334,7 +337,11 @@ export const CLUSTER_FILE = plainSection({
   tls: TLS_SECTION,
   watchdog: WATCHDOG_SECTION,
   log: LOG_SECTION,
-  firewall: FIREWALL({ key: 'firewall', description: 'The firewall. It is off without this section.' }),
+  firewall: FIREWALL({
+    key: 'firewall',
+    description:
+      'The firewall. A new cluster has it unless this is false. For an adopted server, it is off without this section.',
+  }),
   deadPeers: DEAD_PEERS({ key: 'dead_peers', default: {}, description: 'Freeing the locks of a dead machine.' }),
   secrets: SECRETS_SECTION,
   ssh: SSH({ key: 'ssh', default: {}, description: 'How to reach the hosts. The defaults come from ~/.ssh/config.' }),

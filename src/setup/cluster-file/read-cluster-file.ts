@@ -193,6 +193,7 @@ function specOf(file: ClusterFile, hosts: readonly Host[], dir: string): Cluster
     clients: file.clients ?? defaultClients(file.nodes.map(({ address }) => address)),
     existingEtcd: file.etcd.existing,
     firewall: firewall?.isEnabled === true ? firewall : undefined,
+    statesFirewall: firewall !== undefined,
     ssh: { ...ssh, identityFile: local(ssh.identityFile), configFile: local(ssh.configFile) },
   };
 }

@@ -9,7 +9,7 @@ import {
 } from '../adopt/hand-over.ts';
 import { AWAIT_ARCHIVING, CREATE_ROLES, QUERY_SERVER, SWITCH_AND_RETURN } from '../adopt/old-server.ts';
 import { AWAIT_OLD_CALLERS, CHANGE_ACCESS, PLAN_DATABASE, READ_ROLES } from '../apply/access-actions.ts';
-import { TEST_REPOSITORY } from '../apply/check-repository.ts';
+import { FIND_STANZAS, TEST_REPOSITORY } from '../apply/check-repository.ts';
 import { DROP_SLOTS, READ_OWN_MEMBER } from '../apply/cluster-actions.ts';
 import { CANCEL_TURN, READ_TURN, RELEASE_TURN } from '../apply/end-turn.ts';
 import { CHECK_API_PASSWORDS, SET_PASSWORDS } from '../apply/password-actions.ts';
@@ -55,6 +55,7 @@ export const HOST_CALLS: readonly HostCall<never, unknown>[] = [
   RELOAD_SERVICE,
   MOVE_STOCK_CLUSTER,
   TEST_REPOSITORY,
+  FIND_STANZAS,
   WATCH_CLUSTER,
   READ_STATUS,
   READ_CLUSTER,

@@ -4,6 +4,7 @@ import { Refusal } from '../../system/refusal.ts';
 import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
 import { SCHEMA_LINE } from '../cluster-file/sample-file.ts';
 import { decodeClusterText } from '../cluster-file/read-cluster-file.ts';
+import { withImpliedProtection } from '../credentials/implied-protection.ts';
 import { type LeavingHost, type LiveCluster, type Observation, type ObservedHost, ownFile } from '../observe/facts.ts';
 import { PATHS } from '../render/layout.ts';
 import { reconstructFile } from './reconstruct.ts';
@@ -47,7 +48,7 @@ export function appliedBefore({ hosts, leaving, cluster }: Observation, text: st
   const behind = all.filter(({ facts }) => (ownFile(facts, PATHS.clusterFile) ?? text) !== text);
   try {
     const file = appliedFile(behind.length > 0 ? behind : all, cluster);
-    return file && { ...file, spec: decodeClusterText(file.text, PATHS.clusterFile) };
+    return file && { ...file, spec: withImpliedProtection(decodeClusterText(file.text, PATHS.clusterFile), all) };
   } catch (error) {
     if (error instanceof Refusal) return 'unknown';
     throw error;

@@ -11,6 +11,7 @@ import { decodeClusterMap, decodeClusterText } from '../cluster-file/read-cluste
 import { authorityNotes } from '../credentials/complete-secrets.ts';
 import { accessing } from '../cluster-file/accessing.ts';
 import { readSecrets, saveSecrets, secretsDirOf, withAppliedFile } from '../credentials/directory.ts';
+import { withImpliedProtection } from '../credentials/implied-protection.ts';
 import { namedSecrets, recoverSecrets } from '../credentials/from-hosts.ts';
 import type { LiveCluster, ObservedHost } from '../observe/facts.ts';
 import { readCluster, readLeaving } from '../observe/observe.ts';
@@ -40,7 +41,8 @@ export async function initFromInstalled(file: string, from: InstalledHost, termi
   const applied = appliedFile(found.hosts, found.cluster, user === undefined ? undefined : { user });
   if (applied === undefined)
     throw new Refusal(REBUILD_ERRORS.noNodeAnswers({ cluster: manifest.cluster, reason: 'no database node answers' }));
-  const [spec, dir] = [decodeClusterText(applied.text, file), secretsDirOf(file, manifest.cluster)];
+  const spec = withImpliedProtection(decodeClusterText(applied.text, file), found.hosts);
+  const dir = secretsDirOf(file, manifest.cluster);
   const recovered = recoverSecrets(await readSecrets(dir), spec, found.hosts);
   const secrets = new Map([...namedSecrets(spec, found.hosts), ...recovered]);
   const record = recordFor(applied.text, found.hosts);

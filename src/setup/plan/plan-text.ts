@@ -44,6 +44,8 @@ const TITLES: Titles = {
     `give ${device} to postgres${device === '/dev/watchdog' ? ', and load softdog if it is missing' : ''}`,
   dataDirectory: ({ path }) => `let postgres create ${path} and ${stateDirOf(path)}`,
   repositoryDirectory: ({ path }) => `give ${path} to postgres, if it is empty and belongs to root`,
+  checkRepositoriesAreEmpty: () =>
+    'check that the repository has no backups, which a generated passphrase would not open',
   checkRepository: ({ isSecond }) => `test the ${isSecond ? 'second ' : ''}backup repository with a few small files`,
   files: ({ changes }) =>
     `${changes.every(({ after }) => after === undefined) ? 'delete' : 'write'} ${changes.length} ${changes.length === 1 ? 'file' : 'files'}`,

@@ -28,7 +28,7 @@ export function repositoryChecks(
   // With --local, a new host cannot tell a first installation from the replacement of a node.
   const mayBeJoining = hosts.length < spec.hosts.length && memberConfig(host.facts) === undefined;
   const mayStop = !isSilent && !mayBeJoining && !isRecord(cluster?.config?.['standby_cluster']);
-  return repositoriesIn(spec)
+  const tests = repositoriesIn(spec)
     .filter(({ repository }) => repository.path === undefined)
     .flatMap((settings): readonly Action[] => {
       const path = pathOf(settings);
@@ -38,6 +38,11 @@ export function repositoryChecks(
       const check = { isSecond: settings.isFromSecond === true, isRequired: mayStop && !all.some(hasIt) };
       return [{ kind: 'checkRepository', ...check, shared: isRecord(shared) ? shared : {} }];
     });
+  const isNew = hosts.length === spec.hosts.length && all.every(({ facts }) => memberConfig(facts) === undefined);
+  const isFirst = hostsWith('database', spec.hosts)[0]?.name === host.name;
+  return spec.hasImpliedPassphrase === true && spec.rebuild === undefined && isNew && isFirst
+    ? [...tests, { kind: 'checkRepositoriesAreEmpty' }]
+    : tests;
 }
 
 /** Whether the stages have no other step, or none at all. */

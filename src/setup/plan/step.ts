@@ -43,6 +43,7 @@ export type CommonAction =
       readonly isRequired: boolean;
       readonly shared: JsonRecord;
     }
+  | { readonly kind: 'checkRepositoriesAreEmpty' }
   /** `pending` lists the markers of the reloads and restarts that the changes need. */
   | { readonly kind: 'files'; readonly changes: readonly FileChange[]; readonly pending: readonly string[] }
   | { readonly kind: 'start' | 'reload' | 'restart' | 'stop'; readonly unit: Unit }

@@ -18,6 +18,7 @@ import { withSecrets } from '../cluster-file/feature-sections.ts';
 import { decodeClusterText, readClusterFile } from '../cluster-file/read-cluster-file.ts';
 import { checkNamedSecrets } from '../credentials/complete-secrets.ts';
 import { secretsDirOf } from '../credentials/directory.ts';
+import { withImpliedProtection } from '../credentials/implied-protection.ts';
 import { loadSecrets } from '../credentials/store.ts';
 import { checkOwnVersion } from '../observe/versions.ts';
 import { databaseSections } from '../installed/reconstruct.ts';
@@ -110,7 +111,9 @@ async function prepareFromRepository(record: Rebuild, run: Run): Promise<Prepare
   const { spec, options, terminal, hosts, secrets, shellFor } = run;
   const dir = secretsDirOf(options.file, spec.name);
   checkNamedSecrets({ spec: specDuring(spec, record), stored: secrets, dir });
-  const backup = withSecrets(spec.backup ?? {}, (name) => secretLine(secrets, name));
+  const backup = withSecrets(withImpliedProtection(spec, hosts, secrets).backup ?? {}, (name) =>
+    secretLine(secrets, name),
+  );
   const host = restoringNode(hosts);
   if (!(await installReader(host, run))) return undefined;
   terminal.progress(`reading the repository on ${host.name}`);

@@ -15,6 +15,7 @@ import { completeSecrets } from '../credentials/complete-secrets.ts';
 import { secretLine, type Secrets } from '../render/secrets.ts';
 import { knownHosts, secretsDirOf } from '../credentials/directory.ts';
 import { recoverSecrets } from '../credentials/from-hosts.ts';
+import { impliedProtectionNotes, newClusterSecrets, withImpliedProtection } from '../credentials/implied-protection.ts';
 import { reconcileSecrets } from '../credentials/history.ts';
 import { newerOnHosts, withAppliedRevisions } from '../credentials/revisions.ts';
 import { loadSecrets } from '../credentials/store.ts';
@@ -104,22 +105,31 @@ export async function readHosts(
   return hosts;
 }
 
-async function survey(options: PlanOptions, given: Observer, stored: Secrets, terminal: Terminal): Promise<Preflight> {
+/** `added` are the secrets that only a new cluster gets. */
+async function survey(
+  options: PlanOptions,
+  given: Observer,
+  stored: Secrets,
+  terminal: Terminal,
+): Promise<Preflight & { readonly added: Secrets }> {
   const secretsDir = secretsDirOf(options.file, given.spec.name);
   const valuesOf = <Value>(results: readonly (Value | Problem)[]): readonly Value[] => {
     refuse(results.filter(isProblem), terminal);
     return results as readonly Value[];
   };
   const hosts = await readHosts(targetsOf(options, given.spec, stored, secretsDir), given, terminal);
-  const spec = options.rebuild === undefined ? specOnHosts(given.spec, hosts) : specDuring(given.spec, options.rebuild);
-  const observer = { ...given, spec };
+  const written =
+    options.rebuild === undefined ? specOnHosts(given.spec, hosts) : specDuring(given.spec, options.rebuild);
   // The directory may still list the original's hosts.
-  const known = spec.rebuild === undefined ? knownHosts(stored) : [];
-  const former = formerHosts(hosts, known, spec);
+  const known = written.rebuild === undefined ? knownHosts(stored) : [];
+  const former = formerHosts(hosts, known, written);
   if (options.local !== undefined && former.length > 0) throw new Refusal(SETUP_ERRORS.localRemoval());
   const leaving = valuesOf<Observation['leaving'][number]>(
-    await Promise.all(former.map((host) => readLeaving(host, observer))),
+    await Promise.all(former.map((host) => readLeaving(host, { ...given, spec: written }))),
   );
+  const added = newClusterSecrets(written, [...hosts, ...leaving], stored);
+  const spec = withImpliedProtection(written, [...hosts, ...leaving], new Map([...stored, ...added]));
+  const observer = { ...given, spec };
   checkRecovery([...hosts, ...leaving]);
   checkOwnVersion([...hosts, ...leaving], options);
   const newer = newerOnHosts(stored, [...hosts, ...leaving]);
@@ -136,7 +146,7 @@ async function survey(options: PlanOptions, given: Observer, stored: Secrets, te
     ...live,
     wasCreated: leaving.some((host) => known.some((each) => isSameHost(each, host))),
   };
-  return { spec, fixed, observation, probes: new Map(valuesOf<readonly [string, HostProbe]>(probed)) };
+  return { spec, fixed, added, observation, probes: new Map(valuesOf<readonly [string, HostProbe]>(probed)) };
 }
 
 /** Changes nothing on a host. Throws Refusal if a check fails. */
@@ -161,7 +171,7 @@ async function prepareWith(
   given: Observer,
   terminal: Terminal,
 ): Promise<Prepared> {
-  const { spec, fixed, probes, observation: seen } = await survey(options, given, stored, terminal);
+  const { spec, fixed, probes, added, observation: seen } = await survey(options, given, stored, terminal);
   const observer = { ...given, spec };
   const { record, warnings: ofFile } = await checkOrigin(options, spec, [...seen.hosts, ...seen.leaving], stored);
   const adoption = spec.rebuild
@@ -186,7 +196,7 @@ async function prepareWith(
     terminal,
   );
   const applied = appliedBefore(seen, spec.text);
-  const directory = { ...options, dir: secretsDir, stored, record };
+  const directory = { ...options, dir: secretsDir, stored: new Map([...stored, ...added]), record };
   const { base, warnings: ofSecrets } = await baseOf(surveyed, directory, applied, terminal);
   const common = { observation, base, secretsDir, record };
   const warnings = [
@@ -195,6 +205,7 @@ async function prepareWith(
     ...faultWarnings(base),
     ...firewallWarnings({ spec, observation, probes }),
     ...missingDirectoryWarnings(spec, observation),
+    ...(added.size > 0 ? impliedProtectionNotes(spec, secretsDir) : []),
   ];
   const input = {
     observation,

@@ -58,6 +58,8 @@ export function portsOf({ roles }: Host, { postgres, proxy, backup, dashboard }:
 
 /** Who may reach each port of each host. */
 export function rulesOfHosts(hosts: readonly Host[], spec: ClusterSpec): readonly HostRules[] {
+  // A firewall that the file has not asked for must not shut out those that the file admits.
+  const followsHba = spec.adopt !== undefined || (spec.firewall !== undefined && !spec.statesFirewall);
   return firewallRules({
     hosts: hosts.map((each) => ({
       name: each.name,
@@ -66,7 +68,7 @@ export function rulesOfHosts(hosts: readonly Host[], spec: ClusterSpec): readonl
       sshPorts: [spec.ssh.port ?? 22],
     })),
     clients: spec.clients,
-    directClients: hbaRules(spec.adopt === undefined ? [] : spec.postgres.pgHba)
+    directClients: hbaRules(followsHba ? spec.postgres.pgHba : [])
       .filter(({ method }) => method !== 'reject')
       .flatMap(({ networks }) => networks ?? []),
     admins: spec.firewall?.admins ?? [],

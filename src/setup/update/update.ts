@@ -19,6 +19,7 @@ import { confirmPlan } from '../../ctl/confirm-plan.ts';
 import { runningVersion } from '../plan/major-upgrade.ts';
 import { planLines } from '../plan/plan-text.ts';
 import { identityProblems } from '../plan/preflight.ts';
+import { withImpliedProtection } from '../credentials/implied-protection.ts';
 import { specOnHosts } from '../observe/rebuild-record.ts';
 import { withConnections } from '../remote/connections.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
@@ -61,7 +62,7 @@ export async function readHosts(
     if ('code' in host) throw new Refusal(host);
     return host;
   });
-  const spec = specOnHosts(observer.spec, hosts);
+  const spec = withImpliedProtection(specOnHosts(observer.spec, hosts), hosts);
   const layoutOf = (all: readonly Host[]): string =>
     all
       .flatMap((host) => host.roles.map((role) => `${hostLabel(host)} ${role}`))

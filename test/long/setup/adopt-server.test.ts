@@ -90,11 +90,12 @@ describe.skipIf(machinesMissing())('a busy stock server', OPTIONS, () => {
     output = stdout.split('\n');
     expect(code, stdout).toBe(0);
     expect(stdout).toContain('NOTICE hba_without_tls');
-    expect((await lab.members(2)).map(({ Role, State }) => `${Role} ${State}`)).toEqual([
-      'Leader running',
-      'Replica streaming',
-      'Replica streaming',
-    ]);
+    expect(stdout).toContain('becomes synchronous once a standby streams');
+    await expect
+      .poll(async () => (await lab.members(2)).map(({ Role, State }) => `${Role} ${State}`).toSorted(), {
+        timeout: 30_000,
+      })
+      .toEqual(['Leader running', 'Replica streaming', 'Sync Standby streaming']);
   });
 
   it('interrupts the client only in the step that the plan announced', async () => {

@@ -36,6 +36,7 @@ describe.skipIf(machinesMissing())('a rented machine', { timeout: 400_000 }, () 
         databases: { app: { extensions: { standin: { packages: `postgresql-${lab.room.postgresVersion}-standin` } } } },
         allowed_clients: ['10.0.0.0/24', 'fd00::/64'],
         apt,
+        firewall: false,
         ...more,
       }),
     );

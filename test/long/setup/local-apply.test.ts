@@ -5,6 +5,9 @@ import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
 import { describeBadNode } from './cases/bad-node.ts';
 import { describeCaReplacement } from './cases/replace-ca.ts';
 
+/** The cases ask the REST API and etcd from the operator's machine. */
+const FILE = clusterFile([1, 2, 3], 'firewall: false');
+
 describe.skipIf(machinesMissing())('kornakctl setup', { timeout: 600_000 }, () => {
   let lab: SetupLab;
   let client: Client;
@@ -16,9 +19,7 @@ describe.skipIf(machinesMissing())('kornakctl setup', { timeout: 600_000 }, () =
 
   it('builds a cluster with --local on one machine after another', async () => {
     const applyOn = (node: number) =>
-      lab
-        .node(node)
-        .try(`cd /srv/lab; cat > c.yml; kornakctl setup apply c.yml --local pg${node} --force`, clusterFile([1, 2, 3]));
+      lab.node(node).try(`cd /srv/lab; cat > c.yml; kornakctl setup apply c.yml --local pg${node} --force`, FILE);
 
     expect((await applyOn(2)).stderr).toContain('KN0808');
     for (const node of [1, 2, 3]) expect(await applyOn(node)).toMatchObject({ code: 0 });
@@ -33,7 +34,7 @@ describe.skipIf(machinesMissing())('kornakctl setup', { timeout: 600_000 }, () =
   // A host cannot see whether the others run an older release, so --local gives PgBouncer a query that works with any.
   it("changes only PgBouncer's password query from a control machine with the same files", async () => {
     await lab.operator.run('cp -a /srv/lab/shop.secrets .');
-    const output = await lab.apply(clusterFile([1, 2, 3]));
+    const output = await lab.apply(FILE);
     client = lab.client(output);
     expect(output.match(/(?<=^ +)[-+]\w+/gm)).toEqual(['-auth_query', '+auth_query']);
     expect(output.match(/(?<=^ {3})pg\d: .*/gm)).toEqual([
@@ -43,7 +44,7 @@ describe.skipIf(machinesMissing())('kornakctl setup', { timeout: 600_000 }, () =
         `pg${node}: reload kornak-pgbouncer.service`,
       ]),
     ]);
-    expect((await lab.plan(clusterFile([1, 2, 3]))).stdout).toBe('Nothing to change.\n');
+    expect((await lab.plan(FILE)).stdout).toBe('Nothing to change.\n');
   });
 
   describeBadNode(() => ({ lab, client }));

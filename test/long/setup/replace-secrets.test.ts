@@ -8,6 +8,7 @@ const NODES = [1, 2, 3];
 const FILE = clusterFile(
   NODES,
   `backup: {repository: {path: /mnt/backups}, passphrase: {secret: passphrase}}
+firewall: {admins: [10.0.0.5]}
 dashboard: {users: {admin: {role: operator, password: {secret: admin.hash}}}}`,
 );
 const CTL = 'kornakctl -c cluster.yml';

@@ -1,0 +1,109 @@
+// The firewall and the backups' passphrase that a cluster gets if its file says nothing about them. Only a new cluster gets them, so the
+// secrets directory and the hosts tell which clusters have them.
+import { z } from 'zod';
+import { readYaml } from '../../config/yaml/yaml-file.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
+import { booleanFromWord } from '../../core/settings/boolean-word.ts';
+import { generatePassword } from '../../postgres/access/sql/password-verifier.ts';
+import { storedFile } from '../../system/stored-file.ts';
+import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
+import { mapAt, type Path, valueAt, withValue } from '../cluster-file/setting-paths.ts';
+import { type LeavingHost, memberConfig, ownFile } from '../observe/facts.ts';
+import { PATHS } from '../render/layout.ts';
+import { secretLine, type Secrets } from '../render/secrets.ts';
+
+export const GENERATED_PASSPHRASE = 'generated-backup-passphrase';
+const DEFAULTS_FILE = 'defaults.json';
+const DEFAULTS = storedFile({
+  version: 1,
+  schema: z.object({ firewall: z.boolean() }),
+  ifUnreadable: 'ignore',
+  layout: 'line',
+});
+/** Every directory that has been applied or rendered has it. */
+const ALWAYS_GENERATED = 'pgbouncer.password';
+const REPOSITORIES: readonly Path[] = [[], ['second']];
+
+/** The secrets to add for a new cluster. `hosts` are those that were seen, including those that leave. */
+export function newClusterSecrets(spec: ClusterSpec, hosts: readonly LeavingHost[], stored: Secrets): Secrets {
+  const secrets = new Map<string, string>();
+  const isUnused = !stored.has(ALWAYS_GENERATED);
+  // A rehearsal may share the directory with its original.
+  if (!isNew(spec, hosts, isUnused) || spec.rebuild?.isRehearsal === true) return secrets;
+  secrets.set(DEFAULTS_FILE, DEFAULTS.text({ firewall: true }));
+  const isForExisting = spec.rebuild !== undefined || booleanFromWord(spec.backup?.['read_only']) === true;
+  if (isUnused && !isForExisting && silentRepositories(spec.backup).length > 0 && !stored.has(GENERATED_PASSPHRASE))
+    secrets.set(GENERATED_PASSPHRASE, `${generatePassword()}\n`);
+  return secrets;
+}
+
+/** Fills in what the file leaves open. A host that has the protection without a key for it in its own copy of the file got it this way. */
+export function withImpliedProtection(
+  spec: ClusterSpec,
+  hosts: readonly LeavingHost[],
+  secrets: Secrets = new Map(),
+): ClusterSpec {
+  const isDefault = DEFAULTS.parse(secrets.get(DEFAULTS_FILE))?.firewall === true;
+  const keepsFirewall = (host: LeavingHost): boolean => {
+    const file = keptFile(host);
+    const isInstalled = host.facts?.manifest?.files.includes(PATHS.firewall) === true;
+    return isInstalled && (isDefault || (file !== undefined && file['firewall'] === undefined));
+  };
+  const hasFirewall = !spec.statesFirewall && (isNew(spec, hosts, isDefault) || hosts.some(keepsFirewall));
+  const paths =
+    spec.adopt === undefined && usesGeneratedPassphrase(hosts, secrets) ? silentRepositories(spec.backup) : [];
+  const backup = paths.reduce(
+    (map, path) => withValue(map, [...path, 'passphrase'], { secret: GENERATED_PASSPHRASE }),
+    spec.backup ?? {},
+  );
+  return {
+    ...spec,
+    ...(hasFirewall && { firewall: { admins: [] } }),
+    ...(paths.length > 0 && { backup, hasImpliedPassphrase: true }),
+  };
+}
+
+/** What the user must know about the protections that a new cluster gets without asking. */
+export function impliedProtectionNotes(spec: ClusterSpec, dir: string): readonly string[] {
+  return [
+    spec.hasImpliedPassphrase === true &&
+      `The backups are encrypted with ${dir}/${GENERATED_PASSPHRASE}. Keep a copy of it away from the cluster: no backup can be restored without it. For unencrypted backups, set backup.encrypt to false before the first apply.`,
+    spec.firewall !== undefined &&
+      !spec.statesFirewall &&
+      'The firewall opens the cluster\'s ports only to its own hosts and its clients. Add operators and monitoring to firewall.admins, or set "firewall: false".',
+  ].filter((note) => note !== false);
+}
+
+/** With --local, and for "setup render", only the secrets directory tells a new cluster from a new host. */
+function isNew(spec: ClusterSpec, hosts: readonly LeavingHost[], isDirectoryNew: boolean): boolean {
+  const isBare = hosts.every(({ facts }) => facts?.manifest === undefined);
+  return spec.adopt === undefined && isBare && (isDirectoryNew || hosts.length >= spec.hosts.length);
+}
+
+/** The repositories for which the file neither names a passphrase nor sets `encrypt`. The second follows the first. */
+function silentRepositories(backup: JsonRecord = {}): readonly Path[] {
+  const isSilent = (path: Path): boolean =>
+    ['passphrase', 'passphrase_file', 'encrypt'].every((key) => (mapAt(backup, path)[key] ?? null) === null);
+  const exists = (path: Path): boolean => isRecord(valueAt(backup, [...path, 'repository']));
+  return isSilent([]) ? REPOSITORIES.filter((path) => exists(path) && isSilent(path)) : [];
+}
+
+function keptFile({ facts }: LeavingHost): JsonRecord | undefined {
+  const text = ownFile(facts, PATHS.clusterFile);
+  return text === undefined ? undefined : readYaml(text, PATHS.clusterFile).map;
+}
+
+/** Once nodes take backups, they decide, because a repository's encryption cannot change. */
+function usesGeneratedPassphrase(hosts: readonly LeavingHost[], secrets: Secrets): boolean {
+  const stored = secretLine(secrets, GENERATED_PASSPHRASE);
+  const backupOn = ({ facts }: LeavingHost): JsonRecord => mapAt(memberConfig(facts) ?? {}, ['kornak', 'backup']);
+  const nodes = hosts.filter((host) => Object.keys(backupOn(host)).length > 0);
+  if (nodes.length === 0) return stored !== '';
+  return nodes.some((node) => {
+    const silent = silentRepositories(mapAt(keptFile(node) ?? {}, ['backup']));
+    return REPOSITORIES.some((path) => {
+      const used = valueAt(backupOn(node), [...path, 'passphrase']);
+      return used !== undefined && (used === stored || silent.includes(path));
+    });
+  });
+}

@@ -1,0 +1,122 @@
+// The firewall and the encrypted backups of a cluster whose file says nothing about them.
+import { describe, expect, test } from 'vitest';
+import type { ClusterSpec } from '../../../src/setup/cluster-file/cluster-spec.ts';
+import { decodeClusterText } from '../../../src/setup/cluster-file/read-cluster-file.ts';
+import { recoverSecrets } from '../../../src/setup/credentials/from-hosts.ts';
+import {
+  GENERATED_PASSPHRASE,
+  newClusterSecrets,
+  withImpliedProtection,
+} from '../../../src/setup/credentials/implied-protection.ts';
+import type { LeavingHost } from '../../../src/setup/observe/facts.ts';
+import { rulesOfHosts } from '../../../src/setup/render/firewall-files.ts';
+import type { Secrets } from '../../../src/setup/render/secrets.ts';
+import { bareHosts, planFor, running, titlesOf } from './fixtures.ts';
+
+const NODES = 'cluster: shop\nnodes: {n1: 10.0.0.1, n2: 10.0.0.2, n3: 10.0.0.3}\n';
+const backupWith = (more = ''): string => `backup: {repository: {path: /b}, ${more}}\n`;
+const fileWith = (more: string): ClusterSpec => decodeClusterText(NODES + more, 'cluster.yml');
+const PLAIN = fileWith(backupWith());
+const USED: Secrets = new Map([['pgbouncer.password', 'x\n']]);
+const REBUILD = { version: 1, isRehearsal: false, hasSavedSettings: true, isRestored: false } as const;
+
+function resolve(file: ClusterSpec, hosts: readonly LeavingHost[], stored: Secrets = new Map()) {
+  const secrets = new Map([...stored, ...newClusterSecrets(file, hosts, stored)]);
+  return { secrets, spec: withImpliedProtection(file, hosts, secrets) };
+}
+
+function protections(...args: Parameters<typeof resolve>): string {
+  const { firewall, backup } = resolve(...args).spec;
+  return [firewall && 'firewall', backup?.['passphrase'] && 'encryption'].filter(Boolean).join(' and ');
+}
+
+describe('a new cluster', () => {
+  test.each([
+    [backupWith(), 'firewall and encryption'],
+    ['', 'firewall'],
+    [backupWith('encrypt: false'), 'firewall'],
+    [backupWith('passphrase_file: /etc/mine'), 'firewall'],
+    [backupWith('read_only: true'), 'firewall'],
+    [`${backupWith()}firewall: false`, 'encryption'],
+    [`${backupWith()}adopt: {system_identifier: '7431234567890123456'}`, ''],
+  ])('with %j gets %j', (text, expected) => {
+    const file = fileWith(text);
+    expect(protections(file, bareHosts(file).hosts)).toBe(expected);
+  });
+
+  test('encrypts its second repository too', () => {
+    const { spec } = resolve(fileWith(backupWith('second: {repository: {path: /c}}')), []);
+    expect(spec.backup).toMatchObject({ second: { passphrase: { secret: GENERATED_PASSPHRASE } } });
+  });
+
+  test('checks that the repository is empty before it writes a file', () => {
+    const { spec, secrets } = resolve(PLAIN, []);
+    expect(titlesOf(planFor(spec, bareHosts(spec), secrets), /has no backups|write/)[0]).toMatch(
+      /^n1: .*has no backups/,
+    );
+    expect(titlesOf(planFor(PLAIN, bareHosts(PLAIN)), /has no backups/)).toEqual([]);
+  });
+
+  test('still admits the networks of its own pg_hba lines', () => {
+    const { spec } = resolve(fileWith("postgresql: {pg_hba: ['hostssl app app 10.9.0.0/16 scram-sha-256']}"), []);
+    expect(JSON.stringify(rulesOfHosts(spec.hosts, spec))).toContain('10.9.0.0/16');
+  });
+
+  test('gets the same from a second "setup render", and on its next host with --local', () => {
+    const stored = new Map([...resolve(PLAIN, []).secrets, ...USED]);
+    for (const hosts of [[], bareHosts(PLAIN).hosts.slice(1, 2)]) {
+      expect(protections(PLAIN, hosts, stored)).toBe('firewall and encryption');
+      expect(resolve(PLAIN, hosts, stored).secrets).toEqual(stored);
+    }
+  });
+});
+
+describe('a cluster that got both', () => {
+  const { spec, secrets } = resolve(PLAIN, []);
+  const seen = running(spec, spec, secrets);
+
+  test('needs no change', () => {
+    const next = resolve(PLAIN, seen.hosts, secrets);
+    expect(planFor(next.spec, seen, next.secrets).stages).toEqual([]);
+  });
+
+  test('keeps them without its secrets directory, and gets its passphrase back', () => {
+    const next = resolve(PLAIN, seen.hosts);
+    expect(next.spec).toEqual(spec);
+    expect(recoverSecrets(next.secrets, next.spec, seen.hosts).get(GENERATED_PASSPHRASE)).toBe(
+      secrets.get(GENERATED_PASSPHRASE),
+    );
+  });
+
+  test('is rebuilt with its passphrase', () => {
+    const rebuilt = resolve({ ...PLAIN, rebuild: REBUILD }, bareHosts(PLAIN).hosts, secrets);
+    expect(rebuilt.spec.backup).toEqual(spec.backup);
+    expect(rebuilt.secrets.get(GENERATED_PASSPHRASE)).toBe(secrets.get(GENERATED_PASSPHRASE));
+  });
+});
+
+describe('a cluster that has neither', () => {
+  test('does not change, even with a lost directory or a stray passphrase', () => {
+    for (const stored of [USED, new Map(), new Map([[GENERATED_PASSPHRASE, 'stray\n']])])
+      expect(protections(PLAIN, running(PLAIN).hosts, stored)).toBe('');
+  });
+
+  test('does not get them from "setup render", or on a new host with --local', () => {
+    for (const hosts of [[], bareHosts(PLAIN).hosts.slice(0, 1)]) expect(protections(PLAIN, hosts, USED)).toBe('');
+  });
+
+  test('gets no passphrase for its repository on new machines', () => {
+    expect(protections({ ...PLAIN, rebuild: REBUILD }, bareHosts(PLAIN).hosts)).toBe('firewall');
+    expect(protections(PLAIN, bareHosts(PLAIN).hosts, USED)).toBe('firewall');
+  });
+
+  test('does not get the firewall of a rehearsal that shares its directory', () => {
+    const rehearsal = resolve({ ...PLAIN, rebuild: { ...REBUILD, isRehearsal: true } }, bareHosts(PLAIN).hosts, USED);
+    expect(rehearsal.spec.firewall).toBeDefined();
+    expect(rehearsal.secrets).toEqual(USED);
+  });
+
+  test('can still turn off a firewall by removing its section', () => {
+    expect(protections(PLAIN, running(fileWith(`${backupWith()}firewall: true`)).hosts, USED)).toBe('');
+  });
+});
