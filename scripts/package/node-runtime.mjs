@@ -110,7 +110,7 @@ async function addArchiveRuntime(stage, archive) {
   const [program, dir, version, cpu] = pathsBelow(unpacked).flatMap((path) => ARCHIVE_PROGRAM.exec(path) ?? []);
   if (program === undefined || !isPackagedVersion(version))
     throw new Error(
-      `${archive} is not an archive of Node.js 20.19 or a later 20, 22 or 24 for Linux; get node-vVERSION-linux-x64.tar.gz or its arm64 version from nodejs.org`,
+      `${archive} is not an archive of Node.js 20.19 or a later 20, 22 or 24 for Linux, other than 22.23.0 to 22.23.3 and 24.17 to 24.19; get node-vVERSION-linux-x64.tar.gz or its arm64 version from nodejs.org`,
     );
   const target = join(stage, NODE_PREFIX);
   for (const each of ['bin', 'licenses/nodejs']) mkdirSync(join(target, each), { recursive: true });

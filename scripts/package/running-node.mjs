@@ -7,9 +7,12 @@ const SYSTEM_LIBRARY = /^(linux-vdso|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+)|\/lib
 /** The package promises glibc 2.28. Debian 12 and Ubuntu 22.04 have this C++ library. */
 const NEWEST_SYMBOLS = { 'GLIBC_2.': 28, 'GLIBCXX_3.4.': 30 };
 
+/** These refuse a certificate for an IPv6 address (nodejs/node#64144). */
+const REFUSES_IPV6 = /^(22\.23\.[0-3]$|24\.1[7-9]\.)/;
+
 /** Only the tested releases with long-term support go into a package. */
 export function isPackagedVersion(version) {
-  return /^2[024]\./.test(version) && judgeNode(version).fit;
+  return /^2[024]\./.test(version) && !REFUSES_IPV6.test(version) && judgeNode(version).fit;
 }
 
 export function runningNode() {

@@ -28,6 +28,9 @@ test.each([
   ['GLIBCXX_3.4.32', { ldd: LDD.replace('3.4.21', '3.4.32') }],
   ['glibc', { ldd: '' }],
   ['23.1.0', { version: '23.1.0' }],
+  ['22.23.3', { version: '22.23.3' }],
+  ['24.17.0', { version: '24.17.0' }],
+  ['24.19.1', { version: '24.19.1' }],
   ['arm64', { cpu: 'arm64' }],
 ])('another is refused, naming %s', (reason, difference) => {
   expect(packingObstacle({ ...OFFICIAL, ...difference }, 'x64')).toContain(reason);

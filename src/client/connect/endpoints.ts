@@ -35,6 +35,8 @@ const ENDPOINTS = z.object({
     .optional(),
   /** The cluster file's `pause_tolerance`. Absent means 0. */
   pauseToleranceMs: z.number().min(0).optional(),
+  /** The firewall admits no operator to the dashboard's port. */
+  isDashboardClosed: z.boolean().optional(),
   /** The users of the cluster file. The owners of databases come first. */
   users: z.array(z.object({ name: z.string(), database: z.string() })),
 });

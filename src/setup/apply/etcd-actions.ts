@@ -1,7 +1,7 @@
 // Changes of etcd's membership. Each reads the members again before it acts, because the outcome of a request may be unknown.
 import { keysFor } from '../../core/layout/keys.ts';
 import type { Host } from '../cluster-file/cluster-spec.ts';
-import { etcdctl, membersScript, parseMembers } from '../observe/etcd-members.ts';
+import { etcdctl, healthCommand, isInQuorum, membersScript, parseMembers } from '../observe/etcd-members.ts';
 import { PATHS, peerUrl, UNITS } from '../render/layout.ts';
 import type { EtcdMember } from '../observe/facts.ts';
 import { quorumRisk } from '../plan/etcd-quorum.ts';
@@ -22,7 +22,7 @@ async function readMembers(runner: StepRunner, hosts: readonly Host[]): Promise<
 
 export function waitEtcd(runner: StepRunner): Promise<void> {
   const isHealthy = async (): Promise<boolean> =>
-    (await runner.try(etcdctl([runner.host.address], 'endpoint', 'health'))).isOk;
+    isInQuorum((await runner.try(healthCommand([runner.host.address]))).stdout, runner.host.address);
   return runner.until(
     HEALTHY_MS,
     async () => ((await isHealthy()) ? undefined : 'it has not joined a quorum'),

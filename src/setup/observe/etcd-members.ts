@@ -14,8 +14,18 @@ export function etcdctl(addresses: readonly string[], ...args: readonly string[]
 export function membersScript(addresses: readonly string[]): string {
   return sectionsScript({
     members: etcdctl(addresses, 'member', 'list'),
-    health: `${etcdctl(addresses, 'endpoint', 'health', '--cluster')} 2>&1`,
+    health: healthCommand(addresses, '--cluster'),
   });
+}
+
+export function healthCommand(addresses: readonly string[], ...flags: readonly string[]): string {
+  return `${etcdctl(addresses, 'endpoint', 'health', ...flags)} 2>&1`;
+}
+
+/** From etcd 3.5 on, an alarm such as NOSPACE fails the check, but only after a read through the quorum has succeeded. */
+export function isInQuorum(health: string, address: string): boolean {
+  const line = linesOf(health).find((each) => each.startsWith(`${clientUrl(address)} is `)) ?? '';
+  return / is healthy|Active Alarm/.test(line);
 }
 
 /** Undefined without a quorum. A member is healthy only if it can commit a proposal. */
@@ -25,7 +35,7 @@ export function parseMembers(output: string): readonly EtcdMember[] | undefined 
     const [id = '', , name = '', peer = '', client = '', learner] = line.split(', ');
     if (!URL.canParse(peer)) return [];
     const address = new URL(peer).hostname.replace(/^\[(.*)\]$/, '$1');
-    const isHealthy = section('health').includes(`${clientUrl(address)} is healthy`);
+    const isHealthy = isInQuorum(section('health'), address);
     return [{ id, name, address, isLearner: learner === 'true', hasStarted: client !== '', isHealthy }];
   });
   return members.some(({ isHealthy }) => isHealthy) ? members : undefined;

@@ -21,7 +21,7 @@ watch_etcd() {
   while sleep 0.3; do
     [ -e "$TLS_DIR/server.key" ] || continue
     timeout 0.7 bash -c ": </dev/tcp/${host//[][]/}/${1##*:}" 2>/dev/null || continue
-    result=$(printf '%s\n' "$STOP_REQUEST" | etcdctl --endpoints="https://$1" "${tls[@]}" --command-timeout=3s txn 2>&1) ||
+    result=$(printf '%s\n' "$STOP_REQUEST" | etcdctl --endpoints="https://$1" "${tls[@]}" --command-timeout=3s txn 2>/dev/null) ||
       continue
     [[ $result != SUCCESS* ]] || echo "$host is back with the old etcd; asked its cluster to stop PostgreSQL"
     sleep 10

@@ -26,6 +26,7 @@ export function endpointsOf(source: Source): Endpoints {
     nodes: hostsWith('database', spec.hosts).map(({ name, address }) => ({ name, address, port: spec.postgres.port })),
     proxy: hosts.length === 0 ? undefined : proxy,
     pauseToleranceMs: spec.pauseToleranceMs,
+    isDashboardClosed: (spec.dashboard !== undefined && spec.firewall?.admins.length === 0) || undefined,
     users: spec.users.map(({ name, database }) => ({ name, database })),
   };
 }

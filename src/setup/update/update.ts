@@ -13,7 +13,7 @@ import { readClusterFile } from '../cluster-file/read-cluster-file.ts';
 import type { ObservedHost } from '../observe/facts.ts';
 import { type Observer, readFacts } from '../observe/observe.ts';
 import { type Plan, type Stage, stepsOf } from '../plan/step.ts';
-import { buildIfMissing, findPackageFile } from '../reconcile/package-file.ts';
+import { buildIfMissing, findPackageFile, packageName } from '../reconcile/package-file.ts';
 import { runDoctor } from '../reconcile/plan-and-apply.ts';
 import { confirmPlan } from '../../ctl/confirm-plan.ts';
 import { runningVersion } from '../plan/major-upgrade.ts';
@@ -117,9 +117,21 @@ async function preparePlan(
   const health = await readHealth(context);
   const plan = planUpdate({ spec, hosts, programs, files, ownAddresses, reboot, allowDowntime, health });
   const primary = stepsOf(plan.stages).find(({ kind }) => kind === 'switchover')?.host;
-  return primary === undefined
-    ? plan
-    : { ...plan, notes: [...plan.notes, ...(await switchoverWarnings(primary, context))] };
+  const losses = primary === undefined ? [] : await switchoverWarnings(primary, context);
+  return { ...plan, notes: [...missingFileNotes(hosts, files), ...plan.notes, ...losses] };
+}
+
+/** Names the hosts that stay behind this kornakctl, because neither apt nor a file has its version. */
+export function missingFileNotes(hosts: readonly UpdateHost[], files: readonly PackageFile[]): readonly string[] {
+  const behind = hosts.filter(
+    ({ facts, software }) =>
+      needsFileFor(ownVersion(), software.packages.get(KORNAK_PACKAGE)) &&
+      !files.some(({ architecture }) => architecture === facts.architecture),
+  );
+  return [...new Set(behind.map(({ facts }) => facts.architecture))].map((architecture) => {
+    const names = behind.filter(({ facts }) => facts.architecture === architecture).map(({ name }) => name);
+    return `Kornak is NOT updated to ${ownVersion()} on ${names.join(', ')}, because ${packageName(architecture)} was not found. Put that file beside the cluster file, or name it with --package.`;
+  });
 }
 
 /** A file that was only found is ignored if the hosts have, or can get, a newer version. */

@@ -1,4 +1,5 @@
 // What the history of the whole cluster says about the trouble, and where to see it.
+import { readEndpoints } from '../../../client/connect/endpoints.ts';
 import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
 import { hostPortText, isLoopback } from '../../../config/values/address.ts';
 import type { FeatureContext } from '../../feature.ts';
@@ -22,7 +23,8 @@ export async function explainTrouble(
   const explanation = explanationFor(signs, await readHistory(context, period));
   // The remedy for an exhausted sequence comes from a scan that otherwise runs only every few minutes.
   if (maySequenceExplain(explanation) && context.member) await schemaScanOf(context.member)?.refresh('fresh');
-  return { ...explanation, url: dashboardLink(context, period) };
+  const endpoints = await readEndpoints(context.scope).catch(() => undefined);
+  return { ...explanation, url: endpoints?.isDashboardClosed === true ? undefined : dashboardLink(context, period) };
 }
 
 async function readHistory(context: FeatureContext<'history'>, period: Period): Promise<History> {

@@ -133,14 +133,26 @@ export class HaproxyDriver implements ProxyDriver {
 
   async #updateMembers(situation: Situation): Promise<void> {
     const options = async (): Promise<string> => (await readServerOptions(this.#settings.socket)) ?? CHECK_OPTIONS;
-    if (moveCommands(situation).length > 0)
-      await this.#change('updated the address of a member in HAProxy', moveCommands(situation, await options()));
+    if (moveCommands(situation).length > 0) await this.#move(situation, await options());
     for (const missing of missingServers(situation)) {
       const text = `added member ${missing.member.name} to HAProxy backend ${missing.backend}`;
       await this.#change(text, addCommands(missing, await options()));
     }
     for (const server of this.#expiredServers(situation))
       await this.#change(`removed server ${pathOf(server)} from HAProxy`, removeCommands(server));
+  }
+
+  /** HAProxy 3.4 refuses to change the address of a check, so the server is replaced there. */
+  async #move(situation: Situation, options: string): Promise<void> {
+    const text = 'updated the address of a member in HAProxy';
+    try {
+      await this.#change(text, moveCommands(situation, options));
+    } catch (error) {
+      const replacing = moveCommands(situation, options, true);
+      const isRefused = error instanceof KornakError && error.problem.code === ROUTING_ERRORS.commandRefused.code;
+      if (!isRefused || replacing.length === 0) throw error;
+      await this.#change(text, replacing);
+    }
   }
 
   async #change(text: string, commands: readonly string[]): Promise<void> {

@@ -185,8 +185,11 @@ export function removeCommands(server: Server): readonly string[] {
   return [`set server ${path} state maint`, `shutdown sessions server ${path}`, `del server ${path}`];
 }
 
-/** For members that have come back at another address. `options` are those of a server that has to be added again. */
-export function moveCommands(situation: Situation, options = CHECK_OPTIONS): readonly string[] {
+/**
+ * For members that have come back at another address. `options` are those of a server that has to be added again. With `replaces`,
+ * every such server is, which ends its sessions.
+ */
+export function moveCommands(situation: Situation, options = CHECK_OPTIONS, replaces = false): readonly string[] {
   return situation.servers.flatMap((server) => {
     const member = memberOf(server, situation);
     const target = member && resolved(member, situation);
@@ -194,7 +197,7 @@ export function moveCommands(situation: Situation, options = CHECK_OPTIONS): rea
     const { resolve } = situation;
     if (isAt(server.address, member.postgres, resolve) && isAt(server.checkAddress, member.api, resolve)) return [];
     // HAProxy cannot give an address to a server that started without one. A new server would not be in maintenance mode.
-    if (server.address.host === '-')
+    if (replaces || server.address.host === '-')
       return server.isDisabled
         ? []
         : [...removeCommands(server), ...addCommands({ ...server, member: target }, options)];
