@@ -231,6 +231,13 @@ export async function forgetMember(runner: StepRunner, name: string): Promise<vo
   if (!isOk) runner.context.warn(`if an alert names ${name}, run "kornakctl alerts forget ${name}" on a node: ${why}`);
 }
 
+/** The leader refuses until it has seen its standby stop. A failure must not delay the new standbys. */
+export async function continueAlone(runner: StepRunner): Promise<void> {
+  const command = kornakctl('continue-alone', '--force');
+  const { isOk, why } = await runner.try(`for _ in 1 2; do ${command} 2>&1 && exit; sleep 2; done; ${command}`);
+  if (!isOk) runner.context.warn(`if commits wait for a standby, run "kornakctl continue-alone" on a node: ${why}`);
+}
+
 export async function rollingRestart(runner: StepRunner, parameters: readonly string[]): Promise<void> {
   // A parameter may turn out to need no restart, so the wait for the members to notice it ends without an error.
   const endMs = performance.now() + (parameters.length === 0 ? 0 : NOTICED_MS);

@@ -61,6 +61,7 @@ const EXECUTORS: Executors<CommonAction> = {
   dataDirectory: (runner, { path }) => runner.change(script('apply/directory.sh', 'data', path, stateDirOf(path))),
   repositoryDirectory: (runner, { path }) => runner.change(script('apply/directory.sh', 'repository', path)),
   checkRepository,
+  continueAlone: cluster.continueAlone,
   checkRepositoriesAreEmpty,
   files: (runner, { changes, pending }) => writeFiles(runner, changes, pending),
   start: (runner, { unit }) => runner.change(startScript(unit), undefined, unit),

@@ -84,7 +84,7 @@ nodes:
 #      bucket: my-backups
 #      key: { secret: s3-key }
 #      key_secret: { secret: s3-key-secret }
-#  passphrase: { secret: backup-passphrase } # or encrypt: false
+#  # Without a passphrase or "encrypt: false", a new cluster gets a generated passphrase.
 #  retention: { days: 14, monthly: 12, yearly: 7 }
 #  second: # has its own schedule, retention and passphrase
 #    repository: { path: /mnt/backups } # or s3, azure, gcs, sftp

@@ -1,5 +1,8 @@
 // Decides the steps from what was observed to what the cluster file describes. It does no I/O.
+import { needsStandby } from '../../core/model/alone.ts';
 import { KEPT_TAG } from '../../core/model/restore.ts';
+import { isNeverSync } from '../../core/model/sync-tags.ts';
+import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type Host, hostLabel, isSameHost } from '../cluster-file/cluster-spec.ts';
@@ -97,6 +100,7 @@ class Planner {
     }
     this.#goAlone();
     for (const host of leaveFirst.toSorted((a, b) => this.#leaderLast(a, b))) this.#removeFirst(host);
+    this.#outlastClones();
     this.#admit();
     this.#serial(
       'Update and start services',
@@ -220,6 +224,19 @@ class Planner {
       'Let the primary go on without a standby',
       goAloneActions(cluster?.config, this.#interim).map((action) => model.step(action)),
     );
+  }
+
+  /** If the last standbys leave before others take their names, commits would wait for the clones. */
+  #outlastClones(): void {
+    const { config } = decodeDynamicConfig(configAfter({ stages: this.#stages }, this.#input));
+    const members = this.#input.observation.cluster?.members ?? [];
+    const able = members.filter(
+      (member) => isServing(member) && (member.role === 'leader' || !isNeverSync(member.data.tags)),
+    );
+    const left = able.filter(({ name }) => !this.#transition.leaveFirst.some((host) => host.name === name));
+    if (!needsStandby(config) || config.synchronousModeStrict || able.length < 2 || left.length > 1) return;
+    const model = this.#models.find(({ host }) => host.name === left[0]?.name);
+    this.#serial('Go on without a standby', model === undefined ? [] : [model.step({ kind: 'continueAlone' })]);
   }
 
   /** Lets the new hosts through the firewall, pg_hba.conf and the proxies, and then adds them to etcd. */

@@ -46,6 +46,7 @@ const TITLES: Titles = {
   repositoryDirectory: ({ path }) => `give ${path} to postgres, if it is empty and belongs to root`,
   checkRepositoriesAreEmpty: () =>
     'check that the repository has no backups, which a generated passphrase would not open',
+  continueAlone: () => 'let the primary commit alone (commits have one copy until a standby streams)',
   checkRepository: ({ isSecond }) => `test the ${isSecond ? 'second ' : ''}backup repository with a few small files`,
   files: ({ changes }) =>
     `${changes.every(({ after }) => after === undefined) ? 'delete' : 'write'} ${changes.length} ${changes.length === 1 ? 'file' : 'files'}`,

@@ -39,7 +39,9 @@ function* outages(site: string, hosts: readonly Host[], config: DynamicConfig): 
   const able = nodes.filter(({ data }) => canTakeOver(data, config));
   if (able.length === 0) yield 'no node in another site can be promoted. Add one, or change its tags.';
   else if (able.some((node) => blocksCommits(node, nodes, config)))
-    yield 'no synchronous standby would remain, so synchronous_mode_strict would block commits. Add a node that synchronous_cross_site allows.';
+    yield config.synchronousModeStrict
+      ? 'no synchronous standby would remain, so synchronous_mode_strict would block commits. Add a node that synchronous_cross_site allows.'
+      : 'no synchronous standby would remain, so commits would wait until you run "kornakctl continue-alone". Add a node in another site, or set postgresql.require_standby to false.';
   const proxies = hostsWith('proxy', hosts);
   if (proxies.length > 0 && proxies.every((host) => host.site === site))
     yield 'it has all proxies. Add a host in another site to proxy.hosts.';

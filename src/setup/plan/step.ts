@@ -59,6 +59,7 @@ export type CommonAction =
   | { readonly kind: 'switchover'; readonly candidates: readonly string[]; readonly isRepair?: boolean }
   /** Stops the agent and PostgreSQL, provided that another node is the primary. */
   | { readonly kind: 'leaveCluster' }
+  | { readonly kind: 'continueAlone' }
   /** Runs on a node that stays. `slotsTtl` is the current member_slots_ttl. */
   | { readonly kind: 'dropSlots'; readonly names: readonly string[]; readonly slotsTtl: unknown }
   | { readonly kind: 'deleteMemberKey' | 'forgetProxy' | 'forgetMember'; readonly name: string }

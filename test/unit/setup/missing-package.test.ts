@@ -14,8 +14,8 @@ test.each([
 ])('an update from %s, with %j in apt and the files %j, has %i notes', (installed, available, files, count) => {
   const packages = new Map([['kornak', { installed, available, isConfigured: true, isHeld: false }]]);
   const software = { packages, outdated: [], inactive: [], isRebootDue: false, hasFreshLists: true };
-  const hosts = running(specOf([1, 2])).hosts.map((host) => ({ ...host, software }));
+  const hosts = running(specOf([1, 2, 3])).hosts.map((host) => ({ ...host, software }));
   const notes = missingFileNotes(hosts, files);
   expect(notes).toHaveLength(count);
-  for (const note of notes) expect(note).toMatch(/on n1, n2, because kornak_\S+_amd64\.deb .*--package/);
+  for (const note of notes) expect(note).toMatch(/on n1, n2, n3, because kornak_\S+_amd64\.deb .*--package/);
 });

@@ -79,6 +79,16 @@ describe('a running cluster', () => {
     expect(notesOf(plan)).toHaveLength(after.hosts.length > 1 ? 1 : 0);
   });
 
+  test.each([
+    ['n2: 10.0.0.5, n3: 10.0.0.6', 1],
+    ['n2: 10.0.0.5, n3: 10.0.0.3', 0],
+  ])('goes on alone only if its last standbys are replaced under their names: %s', (hosts, count) => {
+    const after = decode(`cluster: shop\nnodes: {n1: 10.0.0.1, ${hosts}}\n${ETCD}`);
+    const kinds = kindsOf(planFor(after, running(nodes(3), after)));
+    const between = kinds.slice(kinds.lastIndexOf('leaveCluster'), kinds.indexOf('waitMember'));
+    expect(between.filter((kind) => kind === 'continueAlone')).toHaveLength(count);
+  });
+
   test('requires one again only after its third node streams', () => {
     const plan = planFor(nodes(3), running(nodes(2), nodes(3)));
     expect(valuesSetBy(plan)).toEqual([true]);

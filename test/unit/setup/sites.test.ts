@@ -7,7 +7,9 @@ import { bareHosts, blueprintOf, decode, planFor, refusalOf, running, specOf } f
 
 const WITNESS = 'etcd: {hosts: {n1: 10.0.0.1, n3: 10.0.0.3, w: {address: 10.0.0.4, site: north}}}\n';
 
-function inSites(more = WITNESS, third = 'site: west') {
+const ALONE = 'postgresql: {require_standby: false}\n';
+
+function inSites(more = WITNESS + ALONE, third = 'site: west') {
   const nodes = ['site: east', 'site: east', third].map(
     (keys, at) => `n${at + 1}: {address: 10.0.0.${at + 1}, ${keys}}`,
   );
@@ -47,9 +49,10 @@ test('an existing cluster keeps its policy unless the file states one', () => {
 });
 
 test.each([
-  [/site east: etcd/, inSites('')],
+  [/site east: etcd/, inSites(ALONE)],
+  [/site east: .*continue-alone.*require_standby/, inSites(WITNESS)],
   [/site east: no node/, inSites(WITNESS, 'site: west, tags: {nofailover: true}')],
-  [/site west: it has all proxies/, inSites(`${WITNESS}proxy: {hosts: [n3]}`)],
+  [/site west: it has all proxies/, inSites(`${WITNESS}${ALONE}proxy: {hosts: [n3]}`)],
   [/could lose commits/, inSites(`${WITNESS}postgresql: {synchronous_mode: off}`)],
 ])('the plan warns: %s', (warning, spec) => {
   expect(planFor(spec, bareHosts(spec)).notes).toEqual([expect.stringMatching(warning)]);
