@@ -38,11 +38,20 @@ export function repositoryChecks(
       const check = { isSecond: settings.isFromSecond === true, isRequired: mayStop && !all.some(hasIt) };
       return [{ kind: 'checkRepository', ...check, shared: isRecord(shared) ? shared : {} }];
     });
-  const isNew = hosts.length === spec.hosts.length && all.every(({ facts }) => memberConfig(facts) === undefined);
-  const isFirst = hostsWith('database', spec.hosts)[0]?.name === host.name;
-  return spec.hasImpliedPassphrase === true && spec.rebuild === undefined && isNew && isFirst
+  return needsEmptyRepositories(host, spec, { hosts, leaving })
     ? [...tests, { kind: 'checkRepositoriesAreEmpty' }]
     : tests;
+}
+
+/** The first node of a new cluster checks that. With --local, it cannot tell whether the backups are its cluster's own. */
+function needsEmptyRepositories(
+  host: LeavingHost,
+  spec: ClusterSpec,
+  { hosts, leaving }: Pick<Observation, 'hosts' | 'leaving'>,
+): boolean {
+  const isBare = [...hosts, ...leaving].every(({ facts }) => memberConfig(facts) === undefined);
+  const isNew = isBare && hosts.length === spec.hosts.length && spec.rebuild === undefined;
+  return spec.hasImpliedPassphrase === true && isNew && hostsWith('database', spec.hosts)[0]?.name === host.name;
 }
 
 /** Whether the stages have no other step, or none at all. */

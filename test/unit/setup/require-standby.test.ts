@@ -55,7 +55,7 @@ describe('a new cluster', () => {
     expect(valueAt(initialConfig(blueprintOf(spec)), REQUIRE_STANDBY)).toBe(isRequired);
   });
 
-  test('is told what fewer than three nodes mean', () => {
+  test('gets a note on what fewer than three nodes mean', () => {
     const notes = (spec: ClusterSpec) => notesOf(planFor(spec, bareHosts(spec)));
     expect(notes(nodes(2))).toEqual([expect.stringContaining('goes on alone')]);
     expect(notes(nodes(2, stating(true)))).toEqual([expect.stringContaining('can make all commits wait')]);

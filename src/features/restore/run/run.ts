@@ -101,11 +101,9 @@ export class Run {
     await this.#holdForRebuild();
     await this.#stop.release();
     await writeRecord(this.#host, 'journal', undefined);
-    const { id, request, stopped = null, notes } = this.#journal;
+    const { id, request, stopped = null } = this.#journal;
     const text = `${request === undefined ? 'the cluster was returned to its data from before the restore' : `the cluster was restored to ${targetText(request.target)}`}, and is on timeline ${promoted.timeline}`;
     context.publish({ kind: 'restore.finished', text, evidence: { id, stopped } });
-    const view = await readView(this.#host).catch(() => undefined);
-    const aloneNote = alonePermission(view) && oneCopyNote(view?.config.value);
     const outcome = request === undefined ? 'undone' : 'restored';
     return {
       id,
@@ -114,7 +112,7 @@ export class Run {
       timeline: promoted.timeline,
       stopped,
       kept: await this.#keptDir(),
-      notes: aloneNote === undefined ? notes : [...(notes ?? []), aloneNote],
+      notes: await this.#notes(),
       kept_passwords: this.#keptPasswords,
       ...(await access.verify()),
     };
@@ -250,6 +248,13 @@ export class Run {
     await work.catch((error: unknown) => {
       throw new Refusal(RESTORE_ERRORS.interrupted({ member: this.#host.context.name, detail: reasonOf(error) }));
     });
+  }
+
+  async #notes(): Promise<Journal['notes']> {
+    const { notes } = this.#journal;
+    const view = await readView(this.#host).catch(() => undefined);
+    const note = alonePermission(view) && oneCopyNote(view?.config.value);
+    return note === undefined ? notes : [...(notes ?? []), note];
   }
 
   get #keptPasswords(): readonly string[] | undefined {
