@@ -1,12 +1,10 @@
 // The steps that change the cluster as a whole: its settings, databases and users.
-import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { identifier } from '../../core/model/sql-quote.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { groupName, GROUPS } from '../../features/admin/roles/groups.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import { type ClusterSpec, type Host, hostsWith, type Role, type UserSpec } from '../cluster-file/cluster-spec.ts';
-import { valueAt, withValue } from '../cluster-file/setting-paths.ts';
 import {
   type Catalog,
   hasPendingRestart,
@@ -16,15 +14,8 @@ import {
 } from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { configPatch, parametersIn } from '../render/dynamic-config.ts';
-import { REQUIRE_STANDBY } from '../render/possible-standbys.ts';
 import { NEW_ROLE, roleChanges } from './role-options.ts';
 import type { Action } from './step.ts';
-
-/** Turns `require_standby` off. It must precede the removals and tags that call for it, or commits could wait in between. */
-export function goAloneActions(config: JsonRecord | undefined, blueprint: Blueprint): readonly Action[] {
-  if (config === undefined || valueAt(configPatch(config, blueprint), REQUIRE_STANDBY) !== false) return [];
-  return [{ kind: 'editConfig', before: config, patch: withValue({}, REQUIRE_STANDBY, false) }];
-}
 
 /** `contexts` says which parameters need a restart. */
 export function settingsActions(

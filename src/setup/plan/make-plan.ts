@@ -1,8 +1,5 @@
 // Decides the steps from what was observed to what the cluster file describes. It does no I/O.
-import { needsStandby } from '../../core/model/alone.ts';
 import { KEPT_TAG } from '../../core/model/restore.ts';
-import { isNeverSync } from '../../core/model/sync-tags.ts';
-import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type Host, hostLabel, isSameHost } from '../cluster-file/cluster-spec.ts';
@@ -11,7 +8,7 @@ import type { Blueprint, BlueprintBase } from '../render/blueprint.ts';
 import { finalBlueprint, hostSetup, unitsOf } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import { bootstrapNotes } from './bootstrap-notes.ts';
-import { accessActions, applicationActions, cleanupActions, goAloneActions, settingsActions } from './cluster-steps.ts';
+import { accessActions, applicationActions, cleanupActions, settingsActions } from './cluster-steps.ts';
 import { applicationNotes, connectionNotes } from './connection-notes.ts';
 import { archiveNotes } from './disk-notes.ts';
 import { EtcdModel } from './etcd-model.ts';
@@ -26,6 +23,7 @@ import { accountActions } from './postgres-account.ts';
 import { onlyTestsRepositories, repositoryChecks, repositoryNotes } from './repository-checks.ts';
 import { siteNotes } from './site-notes.ts';
 import { standbyNotes } from './standby-notes.ts';
+import { outlastClones, stopRequiringStandby } from './standby-steps.ts';
 import { type Plan, type Stage, type Step, stepsOf } from './step.ts';
 import { checkOneHost, checkTransition, type Transition, transitionOf } from './transition.ts';
 import { configAfter } from './unprotected.ts';
@@ -98,9 +96,9 @@ class Planner {
       );
       return this.#finish(false);
     }
-    this.#goAlone();
+    this.#add(stopRequiringStandby(this.#input.observation, this.#interim));
     for (const host of leaveFirst.toSorted((a, b) => this.#leaderLast(a, b))) this.#removeFirst(host);
-    this.#outlastClones();
+    this.#add(outlastClones(this.#input.observation, leaveFirst, configAfter({ stages: this.#stages }, this.#input)));
     this.#admit();
     this.#serial(
       'Update and start services',
@@ -134,7 +132,7 @@ class Planner {
     const peers = this.#final.etcdHosts.filter((each) => !isSameHost(each, host));
     const blueprint = hasPrimary ? this.#interim : { ...this.#final, dynamicKeys: this.#interim.dynamicKeys };
     this.#install();
-    if (hasPrimary) this.#goAlone();
+    if (hasPrimary) this.#add(stopRequiringStandby(observation, this.#interim));
     const steps = this.#converge(model, blueprint).flatMap((step): readonly Step[] => {
       if (step.kind === 'start' && step.unit === UNITS.etcd && !facts.hasEtcdData)
         return [model.step({ kind: 'joinEtcd', peers, orCreate: true })];
@@ -210,33 +208,6 @@ class Planner {
       isParallel: true,
       steps: starting.flatMap((model) => start(model, units)),
     });
-  }
-
-  /** It runs on a node that can reach etcd before any file has changed, which may be one that leaves. */
-  #goAlone(): void {
-    const { cluster, hosts, leaving } = this.#input.observation;
-    const isMember = ({ name, facts }: LeavingHost): boolean =>
-      ownSystemId(facts) !== undefined && cluster?.members.some((member) => member.name === name) === true;
-    const node = [...hosts, ...leaving].find(isMember);
-    if (node?.facts === undefined) return;
-    const model = new HostModel(node, node.facts);
-    this.#serial(
-      'Let the primary go on without a standby',
-      goAloneActions(cluster?.config, this.#interim).map((action) => model.step(action)),
-    );
-  }
-
-  /** If the last standbys leave before others take their names, commits would wait for the clones. */
-  #outlastClones(): void {
-    const { config } = decodeDynamicConfig(configAfter({ stages: this.#stages }, this.#input));
-    const members = this.#input.observation.cluster?.members ?? [];
-    const able = members.filter(
-      (member) => isServing(member) && (member.role === 'leader' || !isNeverSync(member.data.tags)),
-    );
-    const left = able.filter(({ name }) => !this.#transition.leaveFirst.some((host) => host.name === name));
-    if (!needsStandby(config) || config.synchronousModeStrict || able.length < 2 || left.length > 1) return;
-    const model = this.#models.find(({ host }) => host.name === left[0]?.name);
-    this.#serial('Go on without a standby', model === undefined ? [] : [model.step({ kind: 'continueAlone' })]);
   }
 
   /** Lets the new hosts through the firewall, pg_hba.conf and the proxies, and then adds them to etcd. */
