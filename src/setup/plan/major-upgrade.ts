@@ -85,3 +85,16 @@ export function extensionActions(
   const packages = extensionPackages(host, version).filter((name) => available?.has(name));
   return packages.length === 0 ? [] : [{ kind: 'install', packages, packageFile: undefined }];
 }
+
+export function upgradeNotes(
+  change: { readonly from: number; readonly to: number },
+  { backup }: ClusterSpec,
+): readonly string[] {
+  return [
+    `Once PostgreSQL ${change.to} has started, only a backup leads back to ${change.from}.`,
+    'Standby clusters, and other standbys that are not nodes, must be cloned again after the upgrade.',
+    ...(backup === undefined
+      ? ['The file configures no backups. An archive_command of your own must keep the WAL of each version apart.']
+      : []),
+  ];
+}

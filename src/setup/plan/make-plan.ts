@@ -17,7 +17,7 @@ import { HostModel, lacksGate } from './host-model.ts';
 import { hostNotes } from './host-notes.ts';
 import { installActions, tablespaceChecks } from './install-steps.ts';
 import { withLookupChange } from './lookup-change.ts';
-import { extensionActions, versionChange } from './major-upgrade.ts';
+import { extensionActions, upgradeNotes, versionChange } from './major-upgrade.ts';
 import { candidatesFor, checkGoodCopyStays, clusterFacts, lastCopies, withTagsOf } from './node-removal.ts';
 import { accountActions } from './postgres-account.ts';
 import { onlyTestsRepositories, repositoryChecks, repositoryNotes } from './repository-checks.ts';
@@ -171,13 +171,7 @@ class Planner {
       ),
     );
     this.#serial('Upgrade PostgreSQL', [...installs, node.step({ kind: 'majorUpgrade', ...change })]);
-    this.#notes.push(
-      `Once PostgreSQL ${change.to} has started, only a backup leads back to ${change.from}.`,
-      'Standby clusters, and other standbys that are not nodes, must be cloned again after the upgrade.',
-      ...(base.spec.backup === undefined
-        ? ['The file configures no backups. An archive_command of your own must keep the WAL of each version apart.']
-        : []),
-    );
+    this.#notes.push(...upgradeNotes(change, base.spec));
   }
 
   /** Starts etcd members and nodes that belong to the cluster already, or all of them for a new cluster. They need each other to come up. */
