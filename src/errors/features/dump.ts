@@ -111,6 +111,21 @@ export const DUMP_ERRORS = {
     message: 'cannot exclude {name}: {reason}',
     hint: "no database or table was changed; write the name as in 'table public.logs' or 'trigger hook on public.people'",
   }),
+  unusableMask: defineError({
+    code: 'KN0323',
+    message: 'cannot use the mask {file}: {reason}',
+    hint: 'nothing was restored; correct the file, and run the command again',
+  }),
+  maskFailed: defineError({
+    code: 'KN0324',
+    message: 'the statement at line {line} of the mask {file} failed: {detail}',
+    hint: 'the new copy was discarded, and an earlier one is unchanged; correct the file, and run the command again',
+  }),
+  maskNeeded: defineError({
+    code: 'KN0326',
+    message: 'database "{database}" is a masked copy, and this refresh would give its users unmasked data',
+    hint: 'no database was changed; add --mask FILE, or --no-mask if its users may see all data of the original',
+  }),
   notReplaceable: defineError({
     code: 'KN0320',
     message: 'cannot replace database "{database}": {reason}',

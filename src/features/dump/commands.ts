@@ -19,6 +19,11 @@ const list = subcommand('list [cluster]', {
   options: { ...FORMAT, ...JSON_OBJECT },
 }).run(async ({ cluster, ...flags }, session) => (await import('./cli/dump.ts')).list(cluster, flags, session));
 
+/** Commander would keep only the last of --mask and --no-mask, and so could drop a mask silently. Null stands for --no-mask. */
+function addMask(file: string | undefined, earlier: readonly (string | null)[]): readonly (string | null)[] {
+  return [...earlier, file ?? null];
+}
+
 const restore = subcommand('restore [cluster]', {
   summary: 'Restore one database or table from a dump',
   description: 'Restore one database or one table, by default under a new name',
@@ -26,7 +31,10 @@ const restore = subcommand('restore [cluster]', {
     loss: 'Only --replace loses data: it drops the earlier staging copy, with every change that was made in it.',
     wayBack: 'Restore a dump of that copy. To have a current one, first run "kornakctl dump create --database COPY".',
   },
-  examples: ['--database orders --table public.invoices'],
+  examples: [
+    '--database orders --table public.invoices',
+    '--database orders --as staging --owner stage --mask mask.sql',
+  ],
   similar: ['recover', 'setup recover', 'restore'],
   placement: 'changes',
   options: {
@@ -40,6 +48,14 @@ const restore = subcommand('restore [cluster]', {
     },
     '--owner <user>': "with --as: ignore the dump's owners and grants, and give the database to this user",
     '--replace': 'with --owner: replace the earlier staging copy of that name, and keep its users',
+    '--mask <file>': {
+      help: 'with --as: run this SQL in the copy, as its owner, before anyone can connect',
+      path: 'input',
+      parse: addMask,
+      default: [],
+      defaultText: 'none',
+    },
+    '--no-mask': { help: 'with --replace: let a masked copy get unmasked data', parse: addMask },
     '--force': 'with --replace: do not prompt',
     '--roles': "first create the dump's missing roles; those that were dropped from this cluster cannot log in",
     '--revive <role>': repeated('with --roles: give this dropped role its login, old password and memberships back'),

@@ -51,7 +51,7 @@ export const dumpFeature: Feature<'dump', Context> = {
     }),
     route({
       ...DUMP_API.restore,
-      doc: 'Restore `database` or `table` from `dump` or `file`, under the name `as`. Returns a task.',
+      doc: 'Restore `database` or `table` from `dump` or `file`, under the name `as`. `mask.sql` runs in the copy before it admits anyone. Returns a task.',
       body: RESTORE_REQUEST,
       async handle({ body: request, caller }, context) {
         const detail = `from ${request.dump ?? request.file}`;

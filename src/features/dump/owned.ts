@@ -35,7 +35,9 @@ import { errorText, selectRow } from '../query.ts';
 import type { Job } from './as-dumped.ts';
 import { committing } from './commit.ts';
 import { fillViews, JOBS, type Restored } from './load.ts';
-import { closeReplaced, dropReplaced, isReplacing, keepRights, markStatements } from './refresh.ts';
+import { maskCopy, type MaskOwner } from './mask/apply.ts';
+import { sealCopy } from './mask/seal.ts';
+import { closeReplaced, dropReplaced, isReplacing, keepRights, markStatements, unmaskedNotes } from './refresh.ts';
 import { replaceInPolicies } from './replace-role.ts';
 import { unquoted, usageError } from './request.ts';
 import { NAME } from './roles.ts';
@@ -83,9 +85,14 @@ export async function restoreOwned(job: Job, user: string): Promise<Restored> {
   const staging = { ...stagingFor(destination, scratch), replaces };
   try {
     await createStaging(target, destination, scratch, extensions);
+    if (request.mask !== undefined) await sealCopy(target, scratch, staging.owner);
     const loader = await openLoader(target, staging);
     report('loading the dump');
-    const loaded = await (file.format === 'custom' ? loadSelection(job, loader) : loadScript(job, loader));
+    let loaded = await (file.format === 'custom' ? loadSelection(job, loader) : loadScript(job, loader));
+    if (request.mask !== undefined) {
+      report('masking');
+      loaded = await maskCopy(job, request.mask, maskOwner(job, loader), loaded);
+    }
     const leftOut = ifAny([...omitted, ...loaded.omitted], (names) => `left out ${names}`);
     report('analyzing');
     await completeLoad(target, loader, JOBS);
@@ -113,13 +120,32 @@ export async function restoreOwned(job: Job, user: string): Promise<Restored> {
       }),
     );
     const tidied = await tidy(job, staging);
-    return { ...filled, rows, notes: [...leftOut, ...warnings, ...filled.notes, ...notes, ...kept, ...tidied] };
+    return {
+      ...filled,
+      rows,
+      notes: [...unmaskedNotes(job), ...leftOut, ...warnings, ...filled.notes, ...notes, ...kept, ...tidied],
+    };
   } catch (error) {
     // The caller tries again, and logs what it cannot drop.
     const mayBeInUse = error instanceof Refusal && error.problem.code === DUMP_ERRORS.outcomeUnknown.code;
     if (!mayBeInUse) await Promise.allSettled([dropStaging(forCleanUp(target), staging)]);
     throw error;
   }
+}
+
+function maskOwner(job: Job, loader: Loader): MaskOwner {
+  return {
+    name: loader.owner,
+    async session(work) {
+      await enableTriggers(job, loader);
+      await asOwner(job.target, loader, work);
+    },
+  };
+}
+
+/** In the later sessions of the loading user. */
+async function enableTriggers({ target }: Job, loader: Loader): Promise<void> {
+  await asSuperuser(target, (query) => query(`ALTER ROLE ${loader.name} RESET session_replication_role`));
 }
 
 /** Returns notes. The copy is in service, so a failure here does not fail the restore. */
@@ -217,10 +243,10 @@ async function scan({
   };
 }
 
-async function loadScript({ target, source }: Job, loader: Loader): Promise<LoadedPart> {
+async function loadScript(job: Job, loader: Loader): Promise<LoadedPart> {
+  const { target, source } = job;
   // A script that somebody wrote may rely on its triggers.
-  if (source.isDump !== true)
-    await asSuperuser(target, (query) => query(`ALTER ROLE ${loader.name} RESET session_replication_role`));
+  if (source.isDump !== true) await enableTriggers(job, loader);
   const views = await runScript(
     { target, database: loader.name },
     source,

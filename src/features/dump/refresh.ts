@@ -19,6 +19,7 @@ import type { Job } from './as-dumped.ts';
 
 const EXISTING = `select shobj_description(oid, 'pg_database') as comment,
   exists (select from pg_roles r where rolname = $2 and pg_has_role(r.oid, datdba, 'member')) as "isOwner" from pg_database where datname = $1`;
+const MASKED = 'Kornak: masked ';
 const REPLACED = "select datname as name from pg_database where datname ~ '^kornak_dump_restore_[0-9a-f]{8}_replaced$'";
 /** The loading users whose databases have their final names. */
 const LOADERS = `select distinct rolname as name, datname as database, pg_get_userbyid(datdba) as owner from pg_roles r, pg_database, aclexplode(datacl)
@@ -31,9 +32,10 @@ const POLICIES = "select format('%I on %s', polname, polrelid::regclass) as name
 /**
  * The comments that mark a copy. They have its own name, so one that was renamed for other use is no longer marked. A restore writes
  * the first, which also tells the original from a later database of its name. An operator writes the second.
+ * Releases without masks do not know the mark of a masked copy, and so refuse to replace it.
  */
-function marksOf({ database, source }: Job): readonly [string, string] {
-  const start = `Kornak: staging copy ${identifier(database)} of ${identifier(source.database)} (version 1`;
+function marksOf({ database, source }: Job, isMasked: boolean): readonly [string, string] {
+  const start = `${isMasked ? MASKED : 'Kornak: '}staging copy ${identifier(database)} of ${identifier(source.database)} (version 1`;
   return [`${start}, OID ${source.stored?.dumped.oid ?? 'unknown'})`, `${start})`];
 }
 
@@ -41,20 +43,34 @@ function commentStatement({ database }: Job, text: string): string {
   return `COMMENT ON DATABASE ${identifier(database)} IS ${literal(text)}`;
 }
 
-/** Empty for a file, and for a database that takes the place of its original, because those are not copies of something that stays. */
-export function markStatements(job: Job): readonly string[] {
-  const { database, source, access } = job;
+/** A file's database, and one that takes the place of its original, are not copies of something that stays. */
+function isStagingCopy({ database, source, access }: Job): boolean {
   const isRecovery = source.database === database || (access.isOwn && access.original === undefined);
-  return source.stored === undefined || isRecovery ? [] : [commentStatement(job, marksOf(job)[0])];
+  return source.stored !== undefined && !isRecovery;
+}
+
+export function markStatements(job: Job): readonly string[] {
+  return isStagingCopy(job) ? [commentStatement(job, marksOf(job, job.request.mask !== undefined)[0])] : [];
+}
+
+export function unmaskedNotes(job: Job): readonly string[] {
+  return isStagingCopy(job) && job.request.mask === undefined
+    ? [`the copy is not masked, so its users can read the production data of "${job.source.database}"; see --mask`]
+    : [];
 }
 
 function checkMark(job: Job, comment: string): void {
-  const [marks, original] = [marksOf(job), job.source.database];
+  const { database, request } = job;
+  const original = job.source.database;
+  const isMasked = comment.startsWith(MASKED);
+  if (isMasked && request.mask === undefined && request.no_mask !== true)
+    throw new Refusal(DUMP_ERRORS.maskNeeded({ database }));
+  const marks = marksOf(job, isMasked);
   if (marks.includes(comment)) return;
   const reason = comment.startsWith(marks[1].slice(0, -1))
     ? `it was copied from an earlier database "${original}", and may have taken that one's place; if it can be dropped, first run: ${commentStatement(job, marks[1])}`
     : `it is not marked as a staging copy of "${original}"`;
-  throw new Refusal(DUMP_ERRORS.notReplaceable({ database: job.database, reason }));
+  throw new Refusal(DUMP_ERRORS.notReplaceable({ database, reason }));
 }
 
 /** Runs in the transaction that has renamed, and so locked, the earlier copy. It checks the mark once more, and keeps users out. */

@@ -20,6 +20,10 @@ const RESTORE_FIELDS = z.strictObject({
   owner: TEXT.optional(),
   /** With `owner`: an earlier staging copy with the name `as` is dropped once the new one is loaded. */
   replace: z.boolean().optional(),
+  /** SQL that runs in the copy before it admits anyone. `file` is its name in messages. */
+  mask: z.strictObject({ file: TEXT, sql: z.string() }).optional(),
+  /** With `replace`: a masked copy may get unmasked data. */
+  no_mask: z.boolean().optional(),
   roles: z.boolean().optional(),
   /** With `roles`: the dropped roles that return with their logins, passwords and memberships. */
   revive: z.array(TEXT).optional(),
@@ -30,7 +34,12 @@ const RESTORE_FIELDS = z.strictObject({
 export type DumpRestoreRequest = Readonly<z.infer<typeof RESTORE_FIELDS>>;
 
 export const RESTORE_REQUEST = RESTORE_FIELDS.superRefine((request, issues) => {
-  const message = conflictIn(request) ?? ownerProblem(request) ?? replaceProblem(request) ?? newNameProblem(request);
+  const message =
+    conflictIn(request) ??
+    ownerProblem(request) ??
+    replaceProblem(request) ??
+    maskProblem(request) ??
+    newNameProblem(request);
   if (message !== undefined) issues.addIssue({ code: 'custom', message });
 });
 
@@ -73,6 +82,12 @@ function replaceProblem(request: DumpRestoreRequest): string | undefined {
   if (replace !== true) return undefined;
   if (owner === undefined || file !== undefined) return '--replace needs --owner, and does not apply to --file';
   return as === database ? '--replace cannot replace the original; give the copy another name with --as' : undefined;
+}
+
+function maskProblem({ mask, no_mask: isUnmasked, table, as }: DumpRestoreRequest): string | undefined {
+  if (mask === undefined) return undefined;
+  if (isUnmasked === true) return 'give either --mask or --no-mask';
+  return as === undefined || table !== undefined ? '--mask needs --as, and does not apply to --table' : undefined;
 }
 
 function newNameProblem(request: DumpRestoreRequest): string | undefined {

@@ -11,7 +11,7 @@ import { ifAny } from '../import/lists.ts';
 import { assertFinished } from '../import/load/unfinished.ts';
 import { extensionOf } from '../import/source/survey.ts';
 import { admitPgbouncer, dropSubscriptions, hasPgbouncer } from '../import/staging/staging.ts';
-import { asSuperuser } from '../import/target.ts';
+import { asSuperuser, type SqlWork } from '../import/target.ts';
 import {
   type Access,
   checkHolders,
@@ -28,6 +28,9 @@ import { assertNoDoubts } from './doubts.ts';
 import { withExclusionHint } from './exclusions/hint.ts';
 import { fillViews, loadArchive, type Loaded, openDump, type Outcome, type Restored } from './load.ts';
 import { grantLostPrivileges } from './lost-privileges.ts';
+import { maskCopy } from './mask/apply.ts';
+import { sealCopy } from './mask/seal.ts';
+import { statementsOf } from './mask/statements.ts';
 import { restoredName } from './names.ts';
 import { restoreOwned } from './owned.ts';
 import { dropReplaced } from './refresh.ts';
@@ -69,6 +72,7 @@ export async function restoreDump(context: Context, request: DumpRestoreRequest,
 async function restoreData(context: Context, request: DumpRestoreRequest, task: Task): Promise<DumpRestored & Outcome> {
   const [{ signal }, { member }] = [task, context];
   task.progress({ phase: 'checking the dump' });
+  if (request.mask !== undefined) statementsOf(request.mask);
   const source = await sourceOf(context, request, signal);
   const { table, owner: user } = request;
   const database = table === undefined ? (request.as ?? restoredName(source.database, new Date())) : source.database;
@@ -135,6 +139,28 @@ async function limitedRoles(job: Pick<Job, 'tools' | 'createdRoles' | 'access'>)
   return rows.map(({ rolname }) => String(rolname));
 }
 
+/** Runs the mask, if there is one, once the owner has its objects. */
+async function maskAsOwner(job: Job, loaded: Loaded): Promise<Loaded> {
+  const { target, scratch, request } = job;
+  if (request.mask === undefined) return loaded;
+  const { access, notes } = await settle(job);
+  const { owner } = access;
+  const session = (work: SqlWork<void>): Promise<void> =>
+    asSuperuser(
+      target,
+      async (query) => {
+        await query('SET synchronous_commit = local');
+        if (owner !== undefined) await query(`SET SESSION AUTHORIZATION ${identifier(owner)}`);
+        await work(query);
+      },
+      scratch,
+    );
+  job.task.progress({ phase: 'masking' });
+  const masked = await maskCopy(job, request.mask, { name: owner, session }, loaded);
+  await asSuperuser(target, (query) => query('ANALYZE'), scratch);
+  return { ...masked, notes: [...notes, ...masked.notes] };
+}
+
 /** Gives the owners of views the rights that those need, and then fills the materialized ones. */
 async function completeViews(job: Job, loaded: Loaded): Promise<Outcome> {
   const { tools, scratch, source } = job;
@@ -151,8 +177,9 @@ async function completeViews(job: Job, loaded: Loaded): Promise<Outcome> {
   return asSuperuser(job.target, fill, scratch);
 }
 
-function newScratch({ tools, scratch, access, source }: Job): Promise<void> {
-  return tools.sql(undefined, (query) => createScratch(query, scratch, access.owner, source.stored?.dumped.options));
+async function newScratch({ tools, target, scratch, access, source, request }: Job): Promise<void> {
+  await tools.sql(undefined, (query) => createScratch(query, scratch, access.owner, source.stored?.dumped.options));
+  if (request.mask !== undefined) await sealCopy(target, scratch, access.owner);
 }
 
 async function loadDatabase(job: Job): Promise<Restored> {
@@ -169,7 +196,7 @@ async function loadDatabase(job: Job): Promise<Restored> {
     await tools.sql(undefined, (query) => query(`DROP DATABASE ${scratch} WITH (FORCE)`));
     await newScratch(job);
   }
-  const loaded = await completeViews(job, await loadScratch(job));
+  const loaded = await completeViews(job, await maskAsOwner(job, await loadScratch(job)));
   // An SQL file's subscriptions name the replication slots of the original.
   await tools.sql(scratch, (query) => dropSubscriptions(query, scratch));
   const isPooled = await tools.sql(undefined, hasPgbouncer);

@@ -141,6 +141,35 @@ test("the manual's commands refresh a staging copy, remove a user's access, and 
   expect(await ctl(leader, ...refresh, '--dry-run')).not.toContain('tester');
 });
 
+test('kornakctl masks a copy with a file from Windows, and keeps it masked', async () => {
+  const { leader, count } = await withShop({});
+  const file = `${scratchDirectory()}/mask.sql`;
+  writeFileSync(file, '\uFEFF-- No orders\r\nDELETE FROM "Orders";\r\n', 'utf16le');
+  const refresh = [
+    'dump',
+    'restore',
+    '--database',
+    SHOP,
+    '--as',
+    'staging',
+    '--owner',
+    'stage',
+    '--replace',
+    '--force',
+  ];
+  await leader.sql('create role stage login');
+  await ctl(leader, 'dump', 'create', '--database', SHOP);
+
+  expect(await ctl(leader, ...refresh, '--mask', file)).toContain('masked with mask.sql');
+  expect((await leader.ctl(...refresh)).stderr).toContain('KN0326');
+  expect((await leader.ctl(...refresh, '--mask', file, '--no-mask')).stderr).toContain(
+    'either one --mask or --no-mask',
+  );
+  expect(await count('staging', '"Orders"')).toBe(0);
+  expect(await ctl(leader, ...refresh, '--no-mask')).toContain('production data');
+  expect(await count('staging', '"Orders"')).toBe(3);
+});
+
 test('Ctrl-C says that a refresh goes on, and the command that it names keeps the earlier copy', async () => {
   const { leader, restore, count } = await withShop({});
   await leader.sql('create role stage login');

@@ -1,5 +1,5 @@
 // `kornakctl dump`.
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
@@ -20,6 +20,7 @@ import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
 import { ADMIN_API } from '../../admin/api.ts';
 import { getAdmin } from '../../admin/cli/admin-client.ts';
 import { DUMP_API } from '../api.ts';
+import { statementsOf } from '../mask/statements.ts';
 import { checkedRestore, type DumpRestoreRequest, usageError, withPlainName } from '../request.ts';
 import { type Dump, type DumpRestored, WARNING_PREFIX } from '../status.ts';
 import { keepsUsers, keptUsersNotes, otherUsers } from '../users.ts';
@@ -114,7 +115,17 @@ async function runList(named: string | undefined, flags: ListFlags, session: Ses
 
 /** An older member refuses a field that it does not know. */
 function requestOf(flags: RestoreFlags): DumpRestoreRequest {
-  const { member: _, json: __, dryRun: ___, force: ____, revive, allowAdministered, excludeObject, ...request } = flags;
+  const {
+    member: _,
+    json: __,
+    dryRun: ___,
+    force: ____,
+    mask: _____,
+    revive,
+    allowAdministered,
+    excludeObject,
+    ...request
+  } = flags;
   return {
     ...request,
     ...(revive.length > 0 && { revive: [...revive] }),
@@ -123,8 +134,20 @@ function requestOf(flags: RestoreFlags): DumpRestoreRequest {
   };
 }
 
+/** Checks the file before any member is asked. */
+async function maskOf(files: readonly (string | null)[], { terminal }: Session): Promise<DumpRestoreRequest> {
+  if (files.length > 1) throw usageError('give either one --mask or --no-mask');
+  const [file] = files;
+  if (file === undefined) return {};
+  if (file === null) return { no_mask: true };
+  const mask = { file: basename(file), sql: await terminal.read(file) };
+  statementsOf(mask);
+  return { mask };
+}
+
 async function runRestore(named: string | undefined, flags: RestoreFlags, session: Session): Promise<number> {
-  const [{ member: wanted, dryRun }, request] = [flags, requestOf(flags)];
+  const { member: wanted, dryRun } = flags;
+  const request = { ...requestOf(flags), ...(await maskOf(flags.mask, session)) };
   const view = await viewOf(named, session);
   const leader = leaderOf(view, named, session);
   const members = view.members.filter(({ name }) => wanted === undefined || name === wanted);
@@ -203,7 +226,8 @@ async function effectsOf(request: DumpRestoreRequest, leader: Member, session: S
 function actionText(request: DumpRestoreRequest & { readonly member: string }): string {
   const { table, database, file, dump, as = 'NAME_restored_TIME' } = request;
   const what = `${table === undefined ? '' : `table ${table} of `}${database === undefined ? 'the database' : `database ${database}`}`;
-  return `restore ${what} from ${file ?? `dump ${dump}`} on ${request.member} as ${as}`;
+  const masked = request.mask === undefined ? '' : `, masked with ${request.mask.file}`;
+  return `restore ${what} from ${file ?? `dump ${dump}`} on ${request.member} as ${as}${masked}`;
 }
 
 /** The database need not be named if there is only one besides `postgres`. */
