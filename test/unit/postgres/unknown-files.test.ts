@@ -168,6 +168,17 @@ test("a user's program may create the directory again", async () => {
   expect(await kept()).toEqual([]);
 });
 
+test('a marker covers a directory that is created later, below a link', async () => {
+  const { home, options, write } = member();
+  symlinkSync(home, join(home, 'link'));
+  const linked = { ...options, dataDir: join(home, 'link/data') };
+  await markUnfinished(linked, 'bootstrap');
+  write(...HALF_COPY);
+  expect(await otherMarkedDirectory(linked)).toBeUndefined();
+  rmSync(join(options.stateDir, 'unfinished-identity'));
+  expect(await otherMarkedDirectory(linked)).toBeUndefined();
+});
+
 test('a cluster that has moved to another disk is recognized by its control file', async () => {
   const { home, options, write } = member();
   write('data/global/pg_control', 'disk/global/pg_control');

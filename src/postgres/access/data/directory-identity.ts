@@ -1,5 +1,6 @@
 // Tells a directory from another one that has taken its path, such as the top of a disk that was mounted on it.
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { mountPoints } from '../../../system/mount-points.ts';
 import { realPath } from '../processes/find-postmaster.ts';
 
@@ -12,7 +13,7 @@ const CREATED_FORMAT = 'created-v1';
 export async function identityOf(path: string, mayBeReplaced = false): Promise<string> {
   const found = statSync(path, { bigint: true, throwIfNoEntry: false });
   return found === undefined || (mayBeReplaced && !(await isMountPoint(path)))
-    ? `${CREATED_FORMAT} ${realPath(path)}`
+    ? `${CREATED_FORMAT} ${futureRealPath(path)}`
     : `${INODE_FORMAT} ${found.ino} ${found.birthtimeNs}`;
 }
 
@@ -25,6 +26,11 @@ export async function hasIdentity(path: string, identity: string): Promise<boole
   // Without statx, Node.js reports the time of the last change as the creation time.
   const isBirthUnknown = found.birthtimeNs === found.ctimeNs;
   return format === INODE_FORMAT && inode === `${found.ino}` && (isBirthUnknown || birth === `${found.birthtimeNs}`);
+}
+
+/** The real path that a directory has, or will have once it is created. */
+function futureRealPath(path: string): string {
+  return existsSync(path) ? realPath(path) : join(futureRealPath(dirname(path)), basename(path));
 }
 
 async function isMountPoint(path: string): Promise<boolean> {

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { lstatSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { UnfinishedWork } from '../../../core/model/local-postgres.ts';
@@ -130,8 +131,12 @@ export async function otherMarkedDirectory(options: Pick<Place, 'dataDir' | 'sta
   if (realPath(marked) !== realPath(options.dataDir)) return marked;
   // A cluster is recognized by its control file, wherever it has moved. See isMarkOutdated.
   if (await exists(join(options.dataDir, CONTROL_FILE))) return undefined;
-  const isSame = identity === undefined ? path === pathText(options) : await hasIdentity(options.dataDir, identity);
+  const isSame = identity === undefined ? !isLink(marked) : await hasIdentity(options.dataDir, identity);
   return isSame ? undefined : marked;
+}
+
+function isLink(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
 }
 
 export type CopyMark =
