@@ -149,7 +149,7 @@ async function maskAsOwner(job: Job, loaded: Loaded): Promise<Loaded> {
     asSuperuser(
       target,
       async (query) => {
-        await query('SET synchronous_commit = local');
+        await query('SET synchronous_commit = local; RESET track_activities');
         if (owner !== undefined) await query(`SET SESSION AUTHORIZATION ${identifier(owner)}`);
         await work(query);
       },

@@ -74,10 +74,11 @@ describeVersions([13, 15, 18], 'on PostgreSQL %i', (version) => {
       `create table teams (team int primary key); create table tasks (id serial primary key, team int references teams);
       insert into teams values (1), (2); insert into tasks (team) select n % 2 + 1 from generate_series(1, 60000) n;
       ${secure('teams')}; ${secure('tasks')}; create materialized view open as table tasks;
-      create function counted() returns bigint language plpgsql as 'begin return (select count(*) from tasks); end';
+      create function counted() returns bigint language plpgsql as 'begin return (select count(*) from public.tasks); end';
       create function one() returns int language sql as 'select 1'; create table colors as select 1 as id;
       alter table colors enable row level security, force row level security; create policy everyone on colors using (true);
-      create materialized view indirect as select counted(); create materialized view complete as select one(), id from colors`,
+      create materialized view indirect as select counted(); create materialized view computed as select one();
+      create materialized view complete as table colors`,
     );
     for (const request of COPIES) {
       const [doubt] = await restore({ ...source, ...request }).then(() => [], doubtsIn);

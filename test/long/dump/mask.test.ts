@@ -145,7 +145,7 @@ test("a copy with the original's owner, or from a script that fills its views, i
   expect(await as('app', 'copy', 'select count(*) as value from names')).toBe('200');
 
   const file = `${server.dir}/shop.sql`;
-  writeFileSync(file, `${SHOP}; analyze;\n`);
+  writeFileSync(file, `set search_path = public; ${SHOP}; analyze;\n`);
   await restore({ file, as: 'scripted', owner: 'stage', mask: { file: 'mask.sql', sql: MASK } });
   expect(await leaksTo('postgres', 'scripted')).toEqual([]);
   expect(await as('stage', 'scripted', 'select count(*) as value from names')).toBe('200');

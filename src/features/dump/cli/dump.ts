@@ -135,7 +135,9 @@ function requestOf(flags: RestoreFlags): DumpRestoreRequest {
 }
 
 /** Checks the file before any member is asked. */
-async function maskOf(files: readonly (string | null)[], { terminal }: Session): Promise<DumpRestoreRequest> {
+async function maskOf(flags: RestoreFlags, { terminal }: Session): Promise<DumpRestoreRequest> {
+  // The type of a negated option does not follow its parser.
+  const files = flags.mask as readonly (string | null)[];
   if (files.length > 1) throw usageError('give either one --mask or --no-mask');
   const [file] = files;
   if (file === undefined) return {};
@@ -147,7 +149,7 @@ async function maskOf(files: readonly (string | null)[], { terminal }: Session):
 
 async function runRestore(named: string | undefined, flags: RestoreFlags, session: Session): Promise<number> {
   const { member: wanted, dryRun } = flags;
-  const request = { ...requestOf(flags), ...(await maskOf(flags.mask, session)) };
+  const request = { ...requestOf(flags), ...(await maskOf(flags, session)) };
   const view = await viewOf(named, session);
   const leader = leaderOf(view, named, session);
   const members = view.members.filter(({ name }) => wanted === undefined || name === wanted);

@@ -66,7 +66,7 @@ async function dropStatistics(query: Query, { target, dump }: Job): Promise<void
     (await query(END_AUTOVACUUM, [now?.['time']])).length === 0 || undefined;
   if ((await poll(hasEnded, AUTOVACUUM_POLL_MS, atMost(target.deadline, AUTOVACUUM_MS))) === undefined)
     throw new Error('an autovacuum worker that may have read unmasked rows did not end');
-  await query('DELETE FROM pg_statistic WHERE starelid >= 16384');
+  await query("DELETE FROM pg_statistic WHERE starelid >= 16384 OR starelid = 'pg_largeobject'::regclass");
   // Before PostgreSQL 15, each statistics object must have its row.
   const expressions = dump.server.version === 14 ? ', stxdexpr = NULL' : '';
   await query(
