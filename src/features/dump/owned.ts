@@ -88,11 +88,7 @@ export async function restoreOwned(job: Job, user: string): Promise<Restored> {
     if (request.mask !== undefined) await sealCopy(target, scratch, staging.owner);
     const loader = await openLoader(target, staging);
     report('loading the dump');
-    let loaded = await (file.format === 'custom' ? loadSelection(job, loader) : loadScript(job, loader));
-    if (request.mask !== undefined) {
-      report('masking');
-      loaded = await maskCopy(job, request.mask, maskOwner(job, loader), loaded);
-    }
+    const loaded = await loadAndMask(job, loader, report);
     const leftOut = ifAny([...omitted, ...loaded.omitted], (names) => `left out ${names}`);
     report('analyzing');
     await completeLoad(target, loader, JOBS);
@@ -131,6 +127,14 @@ export async function restoreOwned(job: Job, user: string): Promise<Restored> {
     if (!mayBeInUse) await Promise.allSettled([dropStaging(forCleanUp(target), staging)]);
     throw error;
   }
+}
+
+async function loadAndMask(job: Job, loader: Loader, report: (phase: string) => void): Promise<LoadedPart> {
+  const { source, request } = job;
+  const loaded = await (source.format === 'custom' ? loadSelection(job, loader) : loadScript(job, loader));
+  if (request.mask === undefined) return loaded;
+  report('masking');
+  return maskCopy(job, request.mask, maskOwner(job, loader), loaded);
 }
 
 function maskOwner(job: Job, loader: Loader): MaskOwner {

@@ -121,7 +121,10 @@ describeVersions([13, 15, 18], 'a restore on PostgreSQL %i', (version) => {
     const { as, restore, change, createUser, admitted, dumpShop } = await start(version);
     const request = { ...(await dumpShop()), as: 'staging', owner: 'stranger' };
 
-    expect((await restore(request)).notes).toEqual([expect.stringContaining('row security')]);
+    expect((await restore(request)).notes).toEqual([
+      expect.stringContaining('not masked'),
+      expect.stringContaining('row security'),
+    ]);
     expect(await admitted('staging')).toEqual(['stranger']);
     await createUser('tester', { database: 'staging', access: 'read-only' });
     await change({ kind: 'drop-user', name: 'app' });
