@@ -74,7 +74,11 @@ export function planConfigChange(cluster: string, view: ClusterView, wanted: Set
   const before = currentConfig(cluster, view);
   const { value: config, unknown } = withSecretsOf(before, wanted);
   if (yamlBlock(before) === yamlBlock(config) && unknown.length === 0) return undefined;
-  const refusals = [...unknown, ...operationRefusals(view, config), ...newRefusals(before, config, featureRefusals)];
+  const refusals = [
+    ...unknown,
+    ...operationRefusals(view, config),
+    ...newRefusals(before, config, 'all', featureRefusals),
+  ];
   return {
     cluster,
     view,
@@ -82,7 +86,10 @@ export function planConfigChange(cluster: string, view: ClusterView, wanted: Set
     paths: changedPaths(before, config),
     diff: unifiedDiff(yamlBlock(withoutSecrets(before)), yamlBlock(withoutSecrets(config))),
     warnings: warningsOf(config, view).map((message) => ({ message })),
-    refusal: refusals.length === 0 ? undefined : CTL_ERRORS.invalidChange({ detail: refusals.join('; ') }),
+    refusal:
+      refusals.length === 0
+        ? undefined
+        : CTL_ERRORS.invalidChange({ detail: firstFew(refusals, (count) => `and ${count} more`).join('; ') }),
   };
 }
 

@@ -1,7 +1,9 @@
 import { isRecord } from '../../core/basics/json-record.ts';
+import { isUnsafe } from '../../core/config-change/invalid-values.ts';
 import type { BootstrapMethod } from '../../core/model/user-programs.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { serverParameters } from '../../core/settings/server-parameters.ts';
+import { requirementOf } from '../../core/settings/setting-problem.ts';
 import { decodeBootstrapMethod } from '../decode/decode-methods.ts';
 import type { Finding } from '../finding.ts';
 import { refuse, warn } from '../report.ts';
@@ -77,8 +79,10 @@ function finish(values: ValuesOf<typeof SETTINGS>, { path, report }: Place): Boo
   // A new cluster has failsafe mode on by default.
   const { problems } = decodeDynamicConfig({ failsafe_mode: true, ...values.dcs });
   for (const problem of [...problems, ...parameters.problems]) {
-    const remark = { path: [...path, 'dcs', ...problem.path], reason: problem.reason };
-    (problem.severity === 'rejects' ? refuse : warn)(report, 'invalidValue', remark);
+    const where = [...path, 'dcs', ...problem.path];
+    // A typing error must not create a cluster without the protection that was asked for.
+    if (isUnsafe(problem)) refuse(report, 'invalidValue', { path: where, reason: requirementOf(problem) });
+    else warn(report, 'invalidValue', { path: where, reason: problem.reason });
   }
   return { ...values, dynamic, pgHba: values.pgHba ?? [] };
 }

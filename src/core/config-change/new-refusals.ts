@@ -1,21 +1,13 @@
 import { decodeDynamicConfig } from '../settings/dynamic-config.ts';
-import { settingProblemToText } from '../settings/setting-problem.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { isMigrating } from '../model/migration.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
 import { refusalDuringSwitch } from '../model/cluster-switch.ts';
+import { invalidValues, type Strictness } from './invalid-values.ts';
 import { keepingRefusals } from './kept-backups.ts';
 
 /** Finds errors in the settings that the core does not read. */
 export type RefuseConfig = (document: unknown) => readonly string[];
-
-function refusalsOf(document: unknown): readonly string[] {
-  const { problems } = decodeDynamicConfig(document);
-  // Members tolerate a standby_cluster section without a source, but writing one could promote the cluster by accident.
-  return problems
-    .filter(({ severity, path }) => severity === 'rejects' || path.join('.') === 'standby_cluster')
-    .map(settingProblemToText);
-}
 
 /** The changes that an unfinished operation or update forbids. */
 export function operationRefusals(view: ClusterView, after: unknown): readonly string[] {
@@ -42,7 +34,16 @@ function resumeRefusals(view: ClusterView, after: unknown): readonly string[] {
  * The errors in `after` that `before` did not have, one line each. Existing errors are allowed, so that a broken document can be fixed
  * step by step.
  */
-export function newRefusals(before: unknown, after: unknown, others: RefuseConfig = () => []): readonly string[] {
-  const known = [...refusalsOf(before ?? {}), ...others(before ?? {})];
-  return [...refusalsOf(after), ...others(after)].filter((line) => !known.includes(line));
+export function newRefusals(
+  before: unknown,
+  after: unknown,
+  strictness: Strictness,
+  others: RefuseConfig = () => [],
+): readonly string[] {
+  const refusalsOf = (document: unknown): readonly string[] => [
+    ...invalidValues(document, strictness),
+    ...others(document),
+  ];
+  const known = new Set(refusalsOf(before ?? {}));
+  return refusalsOf(after).filter((line) => !known.has(line));
 }

@@ -1,4 +1,4 @@
-// The value types of the dynamic configuration. As in Patroni, an invalid value causes a warning and the default is used.
+// The value types of the dynamic configuration. As in Patroni, a stored invalid value causes a warning and the default is used.
 import { booleanFromWord } from './boolean-word.ts';
 import type { Setting, SettingInfo } from './declaration.ts';
 import { durationMsFromText, integerFromText } from './quantity.ts';
@@ -59,7 +59,7 @@ export function duration(info: NumberInfo): Setting<number> {
       note(reader, key, `must be seconds or a duration such as 1500ms or 5s; ${info.default} s is used`);
       return info.default * 1000;
     }
-    if (ms < info.min * 1000) note(reader, key, `is below the minimum; ${info.min} s is used`);
+    if (ms < info.min * 1000) note(reader, key, `is below the minimum of ${info.min} s; ${info.min} s is used`);
     return cappedSeconds(reader, key, Math.max(ms / 1000, info.min)) * 1000;
   };
   return { ...info, types: ['duration'], unit: 's', read };

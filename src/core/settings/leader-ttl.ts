@@ -46,8 +46,10 @@ function readLeaderTtlMs(reader: SettingReader, key: string, { failsafeMode, ttl
       reader,
       key,
       'an etcd election (up to 2.9 s) can outlast it and demote the primary; enable failsafe_mode, or use 6 s',
+      'advice',
     );
-  if (ms > ttlMs) note(reader, key, `is longer than ttl (${ttlMs / 1000} s); a failover may have to wait that long`);
+  if (ms > ttlMs)
+    note(reader, key, `is longer than ttl (${ttlMs / 1000} s); a failover may have to wait that long`, 'advice');
   return ms;
 }
 

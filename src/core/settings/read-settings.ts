@@ -35,6 +35,6 @@ export function note(
 }
 
 export function cappedSeconds(reader: SettingReader, key: string, seconds: number): number {
-  if (seconds > SECONDS_MAX) note(reader, key, `is above the maximum; ${SECONDS_MAX} is used`);
+  if (seconds > SECONDS_MAX) note(reader, key, `is above the maximum of ${SECONDS_MAX} s; ${SECONDS_MAX} is used`);
   return Math.min(seconds, SECONDS_MAX);
 }

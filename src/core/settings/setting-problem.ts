@@ -7,8 +7,11 @@ export interface SettingProblem {
   readonly path: readonly string[];
   readonly value: unknown;
   readonly reason: string;
-  /** rejects: the entire document is rejected, and the current configuration stays in effect. */
-  readonly severity: 'warning' | 'rejects';
+  /**
+   * advice: the value is valid, but doubtful or in conflict with another. warning: it is invalid, and after a semicolon the reason says
+   * what is used instead. rejects: the entire document is rejected, and the current configuration stays in effect.
+   */
+  readonly severity: 'advice' | 'warning' | 'rejects';
 }
 
 const SHOWN_LENGTH_MAX = 80;
@@ -29,4 +32,9 @@ export function settingProblemToText({ path, value, reason }: SettingProblem): s
   return oneLine(
     [path.map(maskedKey).join('.'), shownValue(path, value), reason].filter((part) => part !== '').join(': '),
   );
+}
+
+/** The reason without its fallback, for a value that is refused instead. */
+export function requirementOf({ reason, severity }: SettingProblem): string {
+  return severity === 'warning' ? reason.replace(/; [^;]*$/, '') : reason;
 }

@@ -38,11 +38,12 @@ export function fitTimings({ ttlMs, loopWaitMs, retryTimeoutMs }: Timings, reade
       reader,
       'retry_timeout',
       `loop_wait + 2 * retry_timeout exceeds ttl ${ttl}; retry_timeout ${fitting} and loop_wait ${LOOP_WAIT_MIN_S} are used`,
+      'advice',
     );
     return { ttlMs, loopWaitMs: LOOP_WAIT_MIN_S * 1000, retryTimeoutMs: fitting * 1000 };
   }
   if (leftMs < loopWaitMs)
-    note(reader, 'loop_wait', `loop_wait + 2 * retry_timeout exceeds ttl ${ttl}; ${leftMs / 1000} is used`);
+    note(reader, 'loop_wait', `loop_wait + 2 * retry_timeout exceeds ttl ${ttl}; ${leftMs / 1000} is used`, 'advice');
   return { ttlMs, loopWaitMs: Math.min(loopWaitMs, leftMs), retryTimeoutMs };
 }
 
@@ -55,7 +56,7 @@ function timing(info: NumberInfo): Setting<number> {
       note(reader, key, 'must be a whole number of seconds', 'rejects');
       return info.default * 1000;
     }
-    if (seconds < info.min) note(reader, key, `is below the minimum; ${info.min} is used`);
+    if (seconds < info.min) note(reader, key, `is below the minimum of ${info.min}; ${info.min} is used`);
     return cappedSeconds(reader, key, Math.max(seconds, info.min)) * 1000;
   };
   return { ...info, types: ['integer'], unit: 's', read };

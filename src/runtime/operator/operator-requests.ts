@@ -128,7 +128,7 @@ export class OperatorRequests implements RuntimeApi {
     const refusals = [
       ...unknown,
       ...operationRefusals(view, patched.value),
-      ...newRefusals(raw, patched.value, this.parts.refuseConfig),
+      ...newRefusals(raw, patched.value, 'unsafe', this.parts.refuseConfig),
     ];
     if (refusals.length > 0) return { kind: 'refused', why: refusals.join('; ') };
     const key = this.parts.keys.config;

@@ -47,7 +47,6 @@ test.each([
   ['shared_preload_libraries=nothing', /scratch start +refused +could not access file "nothing"/],
   ['session_preload_libraries=nothing', /scratch start +refused +the test server refuses connections/],
   ['ssl=on', /files +refused +ssl_cert_file: there is no file .*server\.crt/],
-  ['wal_level=minimal', /rules +refused +wal_level: minimal: must be replica or logical/],
   [
     'wrok_mem=1MB',
     /catalogue +corrected +wrok_mem: 1MB: is not a parameter of this server \(did you mean work_mem\?\)/,

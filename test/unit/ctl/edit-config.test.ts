@@ -75,7 +75,7 @@ test('--quiet shows no diff, and declining is not an error', async () => {
 });
 
 test('an already invalid configuration can be edited, with warnings', async () => {
-  const { session, written } = await edit({ set: ['kept=2', 'pause=perhaps'] }, {}, '{"ttl":"soon","kept":1}');
+  const { session, written } = await edit({ set: ['kept=2'] }, {}, '{"ttl":"soon","kept":1,"pause":"perhaps"}');
   expect(written).toEqual({ ttl: 'soon', kept: 2, pause: 'perhaps' });
   expect(session.terminal.talkLines).toEqual([
     'Warning: ttl: soon: must be a whole number of seconds',
@@ -93,6 +93,7 @@ test.each([
   ['kornak.leader_ttl=1500ms', 'kornak.leader_ttl: 1500ms: must be at least 2 s'],
   ['standby_cluster={host: "a b"}', 'standby_cluster.host: a b: must be a host name or an address'],
   ['standby_cluster={host: a, port: x}', 'standby_cluster.port: x: must be a port between 1 and 65535'],
+  ['synchronous_mode=ture', 'synchronous_mode: ture: must be on, off or quorum'],
   ['synchronous_node_count=-2', 'synchronous_node_count: -2: must be at least 1'],
 ])('%s is rejected with the reason', async (pair, why) => {
   await expect(edit({ set: [pair] })).rejects.toMatchObject(failure(CTL_ERRORS.invalidChange, why));
@@ -111,15 +112,16 @@ test('unknown keys are kept, with a warning and a suggestion', async () => {
   ]);
 });
 
-test('thousands of warnings are cut to the first few and a count', async () => {
+test('thousands of warnings or invalid values are cut to the first few and a count', async () => {
   const map = (prefix: string): string => Array.from({ length: 1_500 }, (_, nth) => `${prefix}${nth}: x`).join(', ');
-  const { session } = await edit({ apply: '-' }, { '-': `{${map('odd_')}, slots: {${map('A')}}}` });
+  const { session } = await edit({ apply: '-' }, { '-': `{${map('odd_')}}` });
   const { talkLines } = session.terminal;
-  expect(talkLines).toHaveLength(22);
-  expect(talkLines[9]).toMatch(/^Warning: slots\.A9: x: must be|^Warning: slots\.A9: x: is not a valid slot name/);
-  expect(talkLines[10]).toBe('Warning: and 1490 more values that cannot be used');
-  expect(talkLines[20]).toMatch(/^Warning: odd_9: is an unknown key/);
-  expect(talkLines[21]).toBe('Warning: and 1490 more keys that have no effect');
+  expect(talkLines).toHaveLength(11);
+  expect(talkLines[9]).toMatch(/^Warning: odd_9: is an unknown key/);
+  expect(talkLines[10]).toBe('Warning: and 1490 more keys that have no effect');
+  await expect(edit({ apply: '-' }, { '-': `{slots: {${map('A')}}}` })).rejects.toMatchObject(
+    failure(CTL_ERRORS.invalidChange, 'and 1490 more'),
+  );
 });
 
 test('keys that are valid only in a local file cause a warning', async () => {

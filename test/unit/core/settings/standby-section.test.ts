@@ -85,8 +85,8 @@ test('a section left over from a promotion is ignored, but cannot be written', (
   const section = { host: '', primary_slot_name: 'x' };
   const { config, rejected, warnings } = read(section);
   expect([config.standbyCluster, rejected, warnings.length]).toEqual([undefined, false, 1]);
-  expect(newRefusals({ standby_cluster: { host: 'a' } }, { standby_cluster: section })).toHaveLength(1);
-  expect(newRefusals({ standby_cluster: section }, { standby_cluster: section, pause: true })).toEqual([]);
+  expect(newRefusals({ standby_cluster: { host: 'a' } }, { standby_cluster: section }, 'unsafe')).toHaveLength(1);
+  expect(newRefusals({ standby_cluster: section }, { standby_cluster: section, pause: true }, 'all')).toEqual([]);
 });
 
 test('a command may be a YAML block', () => {
