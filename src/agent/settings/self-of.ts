@@ -1,4 +1,5 @@
 import type { Self } from '../../core/model/observation.ts';
+import { decodeDynamicConfig, type DynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { contractVersion } from '../member-version.ts';
 import type { LiveConfig, Outcome } from './live-config.ts';
 import type { SettingsGate } from './settings-gate.ts';
@@ -55,14 +56,14 @@ function leavesSynchronousMode({ kornak, postgresql, bootstrap }: Outcome['confi
 }
 
 /** Missing pg_hba and pg_ident lines become empty lists. Otherwise the core would use those in /config, which may be untested. */
-function overridesOf({ config: { postgresql, kornak }, sharedParameters: parameters }: Outcome): Self['overrides'] {
-  const {
-    usePgRewind,
-    pgHba = [],
-    pgIdent = [],
-    removeDataDirectoryOnRewindFailure,
-    removeDataDirectoryOnDivergedTimelines,
-  } = postgresql;
+function overridesOf({ config, sharedParameters: parameters, document, shared }: Outcome): Self['overrides'] {
+  const { postgresql, kornak } = config;
+  const { usePgRewind, removeDataDirectoryOnRewindFailure, removeDataDirectoryOnDivergedTimelines } = postgresql;
+  // Where a misspelled key is ignored, the lines in /config apply. The adapter decides, because that depends on the data directory.
+  const sourceOf = (file: string): Pick<DynamicConfig, 'pgHba' | 'pgIdent'> =>
+    document.misspelledFiles?.includes(file) === true ? decodeDynamicConfig(shared).config : postgresql;
+  const { pgHba = [] } = sourceOf('pg_hba.conf');
+  const { pgIdent = [] } = sourceOf('pg_ident.conf');
   const { leaderTtlMs, healthTimeoutMs, lastLeaderWaitMs, divergence, standbyApplicationName } = kornak;
   const timers = { leaderTtlMs, healthTimeoutMs, lastLeaderWaitMs };
   const removal = { removeDataDirectoryOnRewindFailure, removeDataDirectoryOnDivergedTimelines };

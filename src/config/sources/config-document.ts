@@ -7,6 +7,8 @@ import { type Finding, finding, type FindingDetails, type Location, type Path, p
 export interface ConfigDocument {
   readonly map: SettingMap;
   readonly places: ReadonlyMap<string, Location>;
+  /** The keys of `postgresql` that were written as file names, such as `pg_hba.conf`. `map` has them under their correct names. */
+  readonly misspelledFiles?: readonly string[];
 }
 
 export const EMPTY_DOCUMENT: ConfigDocument = { map: {}, places: new Map() };

@@ -23,7 +23,7 @@ export function correctFileNameKeys(document: ConfigDocument): Corrected {
     if (isTaken) taken[meant] = given[written];
     if (isTaken) movePlaces(document, places, { written, meant });
     const reason = isTaken
-      ? `is a file name, not a key; treated as ${meant}, although Patroni would ignore it`
+      ? `is a file name, not a key; treated as ${meant} only on a cluster that Kornak creates or that already uses these lines`
       : `is a file name, not a key; ignored, because ${meant} is also set`;
     findings.push(
       findingAt(document, { kind: 'doubtfulSetting', path, reason, remedy: `write ${meant}:`, severity: 'warning' }),
@@ -32,7 +32,8 @@ export function correctFileNameKeys(document: ConfigDocument): Corrected {
   if (findings.length === 0) return { document, findings };
   const postgresql = Object.fromEntries(Object.entries(given).filter(([key]) => !Object.hasOwn(KEY_BY_FILE_NAME, key)));
   const map: SettingMap = { ...document.map, postgresql: { ...postgresql, ...taken } };
-  return { document: { map, places }, findings };
+  const misspelledFiles = Object.keys(taken).map((key) => `${key}.conf`);
+  return { document: { map, places, misspelledFiles }, findings };
 }
 
 function movePlaces(

@@ -99,3 +99,30 @@ test('temporary files of an agent that died do not block a write', async () => {
   await write();
   expect(textOf('data/postgresql.conf')).toContain('port = ');
 });
+
+const OPEN = 'host all all 0.0.0.0/0 md5';
+const MISSPELLED = { pgHba: [OPEN], misspelledFiles: ['pg_hba.conf'] };
+
+test('the misspelled key pg_hba.conf does not change the rules of a cluster that Kornak takes over', async () => {
+  put('data/pg_hba.conf', 'local all all peer\n');
+  await write(MISSPELLED);
+  expect(textOf('data/pg_hba.conf')).toBe('local all all peer\n');
+  // Once Kornak has written the lines of /config, the file has its banner.
+  for (const line of ['host all all 10.0.0.1/32 md5', 'host all all 10.0.0.2/32 md5']) {
+    await write(MISSPELLED, [line]);
+    expect(textOf('data/pg_hba.conf')).toContain(line);
+  }
+  await write(MISSPELLED);
+  expect(textOf('data/pg_hba.conf')).not.toContain(OPEN);
+  await write({ pgHba: [OPEN] });
+  expect(textOf('data/pg_hba.conf')).toContain(OPEN);
+});
+
+test('the misspelled key pg_hba.conf applies to a new cluster, and keeps applying when its lines change', async () => {
+  put('data/pg_hba.conf', 'local all all trust\n');
+  const files = new ConfigurationFiles({ ...options, ...MISSPELLED });
+  await files.write({ settings: SETTINGS, role: { kind: 'primary' }, isNew: true });
+  expect(textOf('data/pg_hba.conf')).toContain(OPEN);
+  await write({ ...MISSPELLED, pgHba: ['local all all peer'] }, ['host all all all reject']);
+  expect(textOf('data/pg_hba.conf')).toMatch(/^#.*\nlocal all all peer\n$/);
+});

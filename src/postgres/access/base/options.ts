@@ -60,6 +60,8 @@ export interface PostgresOptions {
   /** From the local file, which overrides the dynamic configuration. */
   readonly pgHba?: readonly string[] | undefined;
   readonly pgIdent?: readonly string[] | undefined;
+  /** The files whose lines above come from a misspelled key. They apply only to a new cluster, or to one that already uses them. */
+  readonly misspelledFiles?: readonly string[] | undefined;
   readonly recoveryConf?: Readonly<Record<string, unknown>> | undefined;
   /** archive_command and restore_command of Kornak's own backups, if they are configured. Any setting of the user's wins. */
   readonly archiving?: (() => Readonly<Record<string, string>> | undefined) | undefined;

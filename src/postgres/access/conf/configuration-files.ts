@@ -8,7 +8,7 @@ import type { RoleSettings } from '../../../core/settings/role-settings.ts';
 import { isRecoveryParameter } from '../../../core/settings/recovery-parameters.ts';
 import { type ServerParameter, serverParameters } from '../../../core/settings/server-parameters.ts';
 import { allEnded } from '../../../system/all-ended.ts';
-import { writeAccessFile } from './access-files.ts';
+import { type AccessFile, writeAccessFile } from './access-files.ts';
 import { withArchiving, withBacklog } from './archiving.ts';
 import { prepareBaseConf } from './base-conf.ts';
 import { primaryConninfo, upstreamFromConninfo, withLoginOf } from '../sql/conninfo.ts';
@@ -305,7 +305,7 @@ async function writeConf(
 
 async function writeAccessFiles(
   options: PostgresOptions,
-  { settings, isNew }: Configuration,
+  { settings, isNew, role }: Configuration,
   {
     roleSettings,
     files,
@@ -321,18 +321,16 @@ async function writeAccessFiles(
 ): Promise<void> {
   const dir = configDirOf(options);
   const keeps = isNew !== true || dir !== options.dataDir;
-  const hba = {
-    ...target(dir, 'pg_hba.conf'),
+  const fileOf = (name: AccessFile['name'], key: 'pgHba' | 'pgIdent'): AccessFile => ({
+    ...target(dir, name),
     keeps,
     reads,
-    lines: roleSettings?.pgHba ?? options.pgHba ?? settings.pgHba,
-  };
-  const ident = {
-    ...target(dir, 'pg_ident.conf'),
-    keeps,
-    reads,
-    lines: roleSettings?.pgIdent ?? options.pgIdent ?? settings.pgIdent,
-  };
+    lines: roleSettings?.[key] ?? options[key] ?? settings[key],
+    isNewCluster: isNew === true && role.kind === 'primary',
+    linesWithoutKey: roleSettings?.[key] ?? settings[key],
+  });
+  const hba = fileOf('pg_hba.conf', 'pgHba');
+  const ident = fileOf('pg_ident.conf', 'pgIdent');
   if (files.isHbaOurs) await writeAccessFile(options, hba, rejectingLines(options, rejectedRoles));
   if (files.isIdentOurs) await writeAccessFile(options, ident);
 }
