@@ -138,13 +138,14 @@ export class Agent implements MemberAgent {
     const { cluster, member, process } = this;
     const { files } = member.host.disk;
     const name = files?.standbySignal === true ? files.follow?.upstream.host : undefined;
-    const isLive = (): boolean => cluster.world.hosts.get(name ?? '')?.server?.files.systemId === files?.systemId;
     return awaitLeaderOfUpstream({
       store: this.store,
       keys: keysOf(cluster, member),
       clock: clockOf(process),
-      liveUpstream: () => Promise.resolve(cluster.mutant?.ignoresUpstream !== true && isLive() ? name : undefined),
-      onWait: (upstream) => cluster.trace.note(member.name, () => `waits for a leader, because ${upstream} runs`),
+      upstream: () => Promise.resolve(cluster.mutant?.ignoresUpstream === true ? undefined : name),
+      takeRequest: () => Promise.resolve(false),
+      onRequest: () => undefined,
+      onWait: (upstream) => cluster.trace.note(member.name, () => `waits for a leader, as a standby of ${upstream}`),
       onUnanswered: (why) => cluster.trace.note(member.name, () => `waits for etcd: ${why}`),
       isOver: () => !process.alive,
     });

@@ -119,6 +119,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
     () => [live.now, gate.leadsStandby],
     () => ({
       ...withBackups(serverOptions(live.now, around, gate.leadsStandby), live.outcome),
+      misspelledFiles: live.outcome.document.misspelledFiles,
       onConfigMove: (move: ConfigMove) => live.moveConfig(move),
       onExit: (pid: number, signal: NodeJS.Signals | undefined) => void crashes.noteExit(pid, signal),
       holdClients: (isForced: boolean) => hold.begin(isForced),
@@ -316,7 +317,7 @@ async function checkEtcd(
   const isRemote = decodeDynamicConfig(stored ?? initialConfig).config.standbyCluster !== undefined;
   const mayWait = !isRemote && place.takeover.unmanagedPid === undefined;
   const around = { store, storePrefix: live.now.storePrefix, log: log.of('dcs'), isOver };
-  const hasWaited = mayWait && (await awaitRunningCluster(postgres, found.data, around));
+  const hasWaited = mayWait && (await awaitRunningCluster(postgres, found, around));
   const shared = hasWaited ? await storedConfig(store, live.now, firstLookMs) : stored;
   if (shared !== undefined) live.take({ shared });
   await refuseRenamedStandby(postgres, place.takeover, decodeDynamicConfig(shared ?? initialConfig).config);

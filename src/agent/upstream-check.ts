@@ -1,26 +1,31 @@
-// Holds back a standby's agent if etcd does not know the cluster, although the standby's upstream is running.
+// Holds back the agent of a standby with an upstream if etcd does not know the cluster. Other members may have commits that it lacks.
+import { unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { keysBelow } from '../core/layout/keys.ts';
-import type { DataDirectory, Upstream } from '../core/model/local-postgres.ts';
+import type { LocalPostgres } from '../core/model/local-postgres.ts';
+import { lsnToText } from '../core/model/lsn.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Log } from '../ports/log.ts';
 import type { Store } from '../ports/store.ts';
 import { reasonOf } from '../postgres/access/base/job-failure.ts';
-import { confPathOf, type PostgresOptions } from '../postgres/access/base/options.ts';
+import { confPathOf, type PostgresOptions, programIn } from '../postgres/access/base/options.ts';
 import { isGenerated } from '../postgres/access/conf/postgresql-conf.ts';
 import { inEffect, readSettings } from '../postgres/access/conf/read-settings.ts';
+import { readControlData } from '../postgres/access/formats/control-data.ts';
+import { findMemberBinaries } from '../postgres/access/programs/binaries.ts';
 import { upstreamFromConninfo } from '../postgres/access/sql/conninfo.ts';
-import { withConnection } from '../postgres/access/sql/sql-connection.ts';
-import { replicationPlace } from '../postgres/access/sql/sql-places.ts';
+import { readNewestTimeline } from '../postgres/access/wal/recovery-end.ts';
 import { awaitLeaderOfUpstream } from '../runtime/cluster/await-leader.ts';
-import { deadlineIn } from '../system/deadline.ts';
+import { type Deadline, deadlineIn } from '../system/deadline.ts';
 import { exists, readIfPresent } from '../system/write-file.ts';
 import { logProblem } from './log/log-problem.ts';
 import { notifyService } from './notify-service.ts';
 
-const ASK_MS = 3_000;
 /** Short, because a leader in failsafe mode is waiting for this agent. */
 const GLANCE_MS = 500;
+/** All WAL since the last restartpoint is read. */
+const READ_WAL_MS = 3_600_000;
+const UNKNOWN_UPSTREAM = 'another server';
 
 interface Surroundings {
   readonly store: Store;
@@ -36,58 +41,83 @@ export async function lacksCluster(store: Store, storePrefix: string): Promise<b
 }
 
 /** Returns whether it has waited for a leader. */
-export function awaitRunningCluster(
+export async function awaitRunningCluster(
   options: PostgresOptions,
-  data: DataDirectory,
+  { data, postmaster }: LocalPostgres,
   { store, storePrefix, log, isOver }: Surroundings,
 ): Promise<boolean> {
-  const mayBeStandby = data.kind === 'cluster' ? data.standbySignal : data.kind === 'unreadable';
-  if (!mayBeStandby) return Promise.resolve(false);
-  return awaitLeaderOfUpstream({
+  const isStandby = data.kind === 'cluster' && data.standbySignal;
+  if (!isStandby && data.kind !== 'unreadable') return false;
+  const file = join(options.stateDir, 'become-primary');
+  const ended = new AbortController();
+  return await awaitLeaderOfUpstream({
     store,
     keys: keysBelow(storePrefix),
     clock: options.clock,
     isOver,
-    liveUpstream: () => liveUpstream(options, data.kind === 'cluster' ? data.control.systemId : undefined),
+    upstream: () => lastUpstream(options).catch(() => (isStandby ? UNKNOWN_UPSTREAM : undefined)),
+    takeRequest: () => isDeleted(file),
     onUnanswered: (why) => log.log('WARNING', `waiting on etcd: ${why}`),
+    onRequest: () => log.log('WARNING', `found ${file}; creating the cluster in etcd from this member's data`),
     onWait(upstream) {
-      const problem = AGENT_ERRORS.clusterRunsElsewhere({
-        prefix: storePrefix,
-        upstream,
-        dataDir: options.dataDir,
-      });
+      const problem = AGENT_ERRORS.clusterRunsElsewhere({ prefix: storePrefix, upstream, file });
       logProblem(log, 'ERROR', problem);
-      void notifyService(`STATUS=${problem.message}`).catch(() => undefined);
+      showStatus(problem.message);
+      const deadline = deadlineIn(options.clock, READ_WAL_MS, ended.signal);
+      void positionText(options, postmaster !== undefined, deadline).then((text) => {
+        if (ended.signal.aborted) return;
+        log.log('ERROR', text);
+        showStatus(`${problem.message}; ${text}`);
+      });
     },
-  });
+  }).finally(() => ended.abort());
 }
 
-/** The last upstream's address, if it has this standby's system identifier. A failure is logged, and counts as no answer. */
-async function liveUpstream(options: PostgresOptions, ownId: string | undefined): Promise<string | undefined> {
-  try {
-    const upstream = await lastUpstream(options);
-    if (upstream === undefined) return undefined;
-    const deadline = deadlineIn(options.clock, ASK_MS);
-    const systemId = await withConnection(replicationPlace(options, upstream), 'inspection', deadline, (sql) =>
-      sql.value('IDENTIFY_SYSTEM', 'systemid', deadline),
-    );
-    // A slow disk may have kept the identifier from being read. The upstream has at least accepted this cluster's login.
-    return ownId === undefined || systemId === ownId ? `${upstream.host}:${upstream.port}` : undefined;
-  } catch (error) {
-    const assumption =
-      'the cluster does not exist in etcd, and the last upstream of this standby is assumed to be down';
-    options.note?.(`${assumption}: ${reasonOf(error)}`, 'WARNING');
-    return undefined;
-  }
+function showStatus(text: string): void {
+  void notifyService(`STATUS=${text}`).catch(() => undefined);
+}
+
+function isDeleted(path: string): Promise<boolean> {
+  return unlink(path).then(
+    () => true,
+    () => false,
+  );
 }
 
 /** Undefined for a copy that founds a cluster of another name. An agent writes its scope as `cluster_name`. */
-async function lastUpstream(options: PostgresOptions): Promise<Upstream | undefined> {
+async function lastUpstream(options: PostgresOptions): Promise<string | undefined> {
   if (!(await exists(join(options.dataDir, 'standby.signal')))) return undefined;
   const conf = confPathOf(options);
   const files = [conf, join(options.dataDir, 'postgresql.auto.conf')];
   const settings = inEffect((await Promise.all(files.map((file) => readSettings(file)))).flat());
   const isRenamed = settings.get('cluster_name')?.value !== options.scope;
   if (isRenamed && isGenerated((await readIfPresent(conf)) ?? '')) return undefined;
-  return upstreamFromConninfo(settings.get('primary_conninfo')?.value ?? '');
+  const conninfo = settings.get('primary_conninfo')?.value ?? '';
+  if (conninfo.trim() === '') return undefined;
+  const upstream = upstreamFromConninfo(conninfo);
+  return upstream === undefined ? UNKNOWN_UPSTREAM : `${upstream.host}:${upstream.port}`;
+}
+
+/** The line by which an operator compares the waiting members. Never rejects. */
+async function positionText(options: PostgresOptions, isRunning: boolean, deadline: Deadline): Promise<string> {
+  const subject = `WAL position of ${options.memberName}`;
+  try {
+    const caveat = isRunning ? '; PostgreSQL may receive more, so restart this agent before you compare' : '';
+    return `${subject}: ${await endOfWal(options, deadline)}${caveat}`;
+  } catch (error) {
+    return `${subject}: unknown, so it may have the most WAL: ${reasonOf(error)}; correct that, and restart this agent`;
+  }
+}
+
+/** The control file is not enough: it does not record WAL that was received and not yet replayed. */
+async function endOfWal(options: PostgresOptions, deadline: Deadline): Promise<string> {
+  const { dataDir, runAs } = options;
+  const found = await findMemberBinaries(options, deadline);
+  if (found.kind === 'missing') throw new Error(found.why);
+  const { dir, majorVersion } = found.binaries;
+  const file = await readControlData(programIn(dir, 'pg_controldata', options), dataDir, deadline);
+  if (typeof file === 'string') throw new Error(file);
+  const waldump = { program: programIn(dir, 'pg_waldump', options), majorVersion, runAs, deadline };
+  const { position } = await readNewestTimeline({ waldump, dataDir, onProgress: () => undefined }, file);
+  return `timeline ${position.timeline}, LSN ${lsnToText(position.lsn)}`;
 }

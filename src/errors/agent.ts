@@ -139,8 +139,8 @@ export const AGENT_ERRORS = {
   clusterRunsElsewhere: defineError({
     code: 'KN1122',
     message:
-      'waiting for a leader: etcd has no cluster at {prefix}, but the upstream of this standby, {upstream}, is running with the same data',
-    hint: 'correct the address of etcd or the namespace and restart this agent, or start the agent of the primary on this etcd; only if the primary is gone for good, and not just restarting, restart this agent as it is; to found a separate cluster with this copy, delete {dataDir}/standby.signal and restart this agent',
+      'waiting for a leader: etcd has no cluster at {prefix}, and this member is a standby of {upstream}, so it may lack commits',
+    hint: 'if the address of etcd or the namespace is wrong, correct it and restart this agent; otherwise start the agent of the latest primary on this etcd; only if the primary is gone for good and stays off, start the agents of all standbys, compare their log lines "WAL position of", and on the one with the highest timeline, and then the highest LSN, run "touch {file}"',
   }),
   apiListenFailed: defineError({
     code: 'KN1114',

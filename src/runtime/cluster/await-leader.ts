@@ -1,4 +1,4 @@
-// Keeps a standby from founding its cluster a second time in an empty etcd, while the first one still runs.
+// Keeps a standby from founding its cluster a second time in an empty etcd. Its primary may still run, or have commits that it lacks.
 import type { Keys } from '../../core/layout/keys.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Store } from '../../ports/store.ts';
@@ -11,8 +11,11 @@ export interface LeaderWait {
   readonly store: Pick<Store, 'range'>;
   readonly keys: Keys;
   readonly clock: Clock;
-  /** The address of this standby's last upstream, if that answers with the same system identifier. Never rejects. */
-  readonly liveUpstream: () => Promise<string | undefined>;
+  /** The address of this standby's last upstream, if it has one. Never rejects. */
+  readonly upstream: () => Promise<string | undefined>;
+  /** Removes an operator's request to found the cluster from this member, and says whether there was one. Never rejects. */
+  readonly takeRequest: () => Promise<boolean>;
+  readonly onRequest: () => void;
   readonly onWait: (upstream: string) => void;
   readonly onUnanswered: (why: string) => void;
   readonly isOver: () => boolean;
@@ -20,16 +23,24 @@ export interface LeaderWait {
 
 /**
  * Runs before the HA loop, so a member that waits publishes nothing and delays no election. Like the wait for etcd, it has no time
- * limit, and ends when the agent is stopped. Returns whether it has waited.
+ * limit, and ends when an operator asks or the agent is stopped. Returns whether it has waited.
  */
 export async function awaitLeaderOfUpstream(wait: LeaderWait): Promise<boolean> {
   const { keys, clock, isOver } = wait;
   if (await hasKey(keys.initialize, wait)) return false;
-  const upstream = await wait.liveUpstream();
+  const upstream = await wait.upstream();
   if (upstream === undefined) return false;
+  // A request that was made before this wait is about an earlier state of the data.
+  await wait.takeRequest();
   wait.onWait(upstream);
-  // I2: the upstream is not asked again. It is silent while an operator restarts it, and then has commits that this standby lacks.
-  while (!isOver() && !(await hasKey(keys.leader, wait))) await pause(clock, POLL_MS);
+  // I2: a silent upstream is no reason to go on. It may be restarting, and then has commits that this standby lacks.
+  while (!isOver() && !(await hasKey(keys.leader, wait))) {
+    if (await wait.takeRequest()) {
+      wait.onRequest();
+      break;
+    }
+    await pause(clock, POLL_MS);
+  }
   return true;
 }
 

@@ -1,9 +1,10 @@
 // Agents whose files name a place in etcd where the cluster does not exist. Another namespace stands for another etcd.
-import { chmod } from 'node:fs/promises';
+import { execSync } from 'node:child_process';
+import { chmod, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { GrantStateFile } from '../../../src/agent/grant-state-file.ts';
-import { ownCluster, startPair } from '../../support/cluster-fixtures.ts';
+import { ownCluster, startMembers, startPair } from '../../support/cluster-fixtures.ts';
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
 
 async function runningPair({ isPaused = false } = {}) {
@@ -25,6 +26,16 @@ async function startToWait(member: TestMember): Promise<void> {
   await until('the agent waits', async () => (await member.log()).includes('KN1122'));
 }
 
+/** The LSN that a waiting agent has logged. */
+async function positionOf(member: TestMember): Promise<bigint> {
+  const line = new RegExp(`WAL position of ${member.name}: timeline 1, LSN (\\w+)/(\\w+)`);
+  const [, high, low] = await until(
+    'the agent logs its position',
+    async () => line.exec(await member.log()) ?? undefined,
+  );
+  return (BigInt(`0x${high}`) << 32n) + BigInt(`0x${low}`);
+}
+
 function answers(member: TestMember, path: string): Promise<unknown> {
   return until(`${member.name} answers ${path}`, async () => (await member.api(path)).status === 200, 90_000);
 }
@@ -41,14 +52,30 @@ test("a standby waits while its primary restarts, and gets the primary's last co
   expect(await replica.sql('TABLE notes')).toEqual([{ id: 1 }]);
 });
 
-test('a waiting agent can be stopped, and takes over after a restart if the primary is gone', async () => {
-  const { leader, replica } = await runningPair();
-  await stop(replica);
-  await startToWait(replica);
+test('if the primary is gone, the standbys wait, and the advice promotes the one with every commit', async () => {
+  const cluster = await ownCluster({ members: ['a', 'b', 'c'], dcs: { synchronous_mode: true } });
+  const [leader, behind, ahead] = await startMembers(cluster);
+  if (behind === undefined || ahead === undefined) throw new Error('the cluster lacks a replica');
+  await leader.sql('CREATE TABLE notes (id int)');
+  await stop(behind);
+  await answers(ahead, '/sync');
+  await leader.sql('INSERT INTO notes VALUES (1)');
+  await ahead.killNode();
   await leader.killNode();
-  await stop(replica);
-  replica.start();
-  await answers(replica, '/primary');
+  for (const member of [behind, ahead]) await member.edit({ namespace: '/moved/' });
+  // A request that is older than the wait does not count, and neither does a restart.
+  await writeFile(join(`${behind.dataDir}.kornak`, 'become-primary'), '');
+  await startToWait(behind);
+  await stop(behind);
+  behind.start();
+  ahead.start();
+  expect(await positionOf(ahead)).toBeGreaterThan(await positionOf(behind));
+
+  const [, command = ''] = /run \\?"(touch [^"\\]+)/.exec(await ahead.log()) ?? [];
+  execSync(command);
+  await answers(ahead, '/primary');
+  await answers(behind, '/sync');
+  expect(await ahead.sql('TABLE notes')).toEqual([{ id: 1 }]);
 });
 
 test('a standby also waits if it has just confirmed its primary in failsafe mode', async () => {
