@@ -47,12 +47,16 @@ export async function newProfile(browser: Browser, problems: string[]): Promise<
   return context;
 }
 
-export async function logIn(context: BrowserContext, url: string, user: string, password: string): Promise<Page> {
-  const page = await context.newPage();
-  await page.goto(url);
+export async function submitLogin(page: Page, user: string, password: string): Promise<void> {
   await page.getByLabel('User name').fill(user);
   await page.getByLabel('Password').fill(password);
   await page.keyboard.press('Enter');
+}
+
+export async function logIn(context: BrowserContext, url: string, user: string, password: string): Promise<Page> {
+  const page = await context.newPage();
+  await page.goto(url);
+  await submitLogin(page, user, password);
   await page.getByTestId('leader').waitFor();
   return page;
 }

@@ -50,6 +50,21 @@ export async function serveMock(
   return { url: `http://127.0.0.1:${listener.port}/`, listener };
 }
 
+/** Logs in, and returns the headers of a request in the new session. */
+export async function sessionHeaders(
+  url: string,
+  user: string,
+  password = 'secret',
+): Promise<{ cookie: string; 'X-CSRF-Token': string }> {
+  const response = await fetch(`${url}api/login`, {
+    method: 'POST',
+    body: JSON.stringify({ user, password }),
+    headers: { 'Content-Type': 'application/json' },
+  });
+  const { csrfToken } = (await response.json()) as { csrfToken: string };
+  return { cookie: response.headers.getSetCookie()[0]?.split(';')[0] ?? '', 'X-CSRF-Token': csrfToken };
+}
+
 /** The hash has the lowest cost, to keep tests fast. */
 export function mockUser(name: string, role: DashboardUser['role'], password: string): DashboardUser {
   const salt = Buffer.alloc(16);

@@ -58,7 +58,7 @@ export function Shell({ session, onDoubt, onLogOut }: ShellProps) {
       .join(' · ');
   }, [health, page, session.cluster]);
   useEffect(() => scrollTo(0, 0), [page]);
-  // A restarted server has new sessions and CSRF tokens, so the session is checked during and after every interruption.
+  // A restarted server has forgotten its sessions, so the session is checked during and after every interruption.
   useEffect(() => {
     void onDoubt();
     const timer = isStale && !document.hidden ? setInterval(() => void onDoubt(), RECHECK_MS) : undefined;
@@ -111,13 +111,7 @@ function Account({ live, session, onLogOut }: { readonly live: Live } & Omit<She
         </span>
       )}
       <span class="wide-only">
-        {session.user === undefined ? (
-          'Read-only'
-        ) : (
-          <>
-            <b>{session.user}</b> {session.role}
-          </>
-        )}
+        <b>{session.user}</b> {session.role}
       </span>
       <button
         type="button"
@@ -128,11 +122,9 @@ function Account({ live, session, onLogOut }: { readonly live: Live } & Omit<She
       >
         <Icon name={other} />
       </button>
-      {session.user !== undefined && (
-        <button type="button" class="icon-button" onClick={onLogOut} aria-label="Log out" title="Log out">
-          <Icon name="exit" />
-        </button>
-      )}
+      <button type="button" class="icon-button" onClick={onLogOut} aria-label="Log out" title="Log out">
+        <Icon name="exit" />
+      </button>
     </div>
   );
 }

@@ -68,7 +68,7 @@ export const DASHBOARD_SETTINGS = plainSection({
     fromEtcd: 'never',
     example: 'users: [{name: alice, role: operator, password: HASH}]',
     description:
-      'Who may log in: a list of name, role (viewer or operator) and password (from "kornakctl hash-password"). Without users, the dashboard is read-only.',
+      'Who may log in: a list of name, role (viewer or operator) and password (from "kornakctl hash-password"). Without users, nobody can log in.',
   }),
   certFile: absolutePath({
     key: 'certfile',

@@ -56,10 +56,10 @@ export const DASHBOARD_ERRORS = {
     message: 'user {user} has the viewer role and cannot change the cluster',
     hint: 'log in as an operator',
   }),
-  readOnly: defineError({
+  noUsers: defineError({
     code: 'KN0912',
-    message: 'the dashboard is read-only, because no users are configured',
-    hint: 'add an operator to kornak.dashboard.users, or run "kornakctl dashboard --operator"',
+    message: 'nobody can log in to the dashboard, because no users are configured',
+    hint: 'add kornak.dashboard.users, or run "kornakctl dashboard", which prints a temporary login',
   }),
   invalidRequest: defineError({
     code: 'KN0913',

@@ -5,7 +5,7 @@ import { MEMBER_URL } from '../../ctl/shared-options.ts';
 export const dashboardCommand = command('dashboard [cluster]', {
   group: 'Watch and investigate',
   summary: 'Serve the web dashboard on this machine',
-  description: 'Serve the web dashboard on localhost until interrupted',
+  description: 'Serve the web dashboard on localhost until interrupted, and print a login that is valid for this run',
   examples: ['--operator'],
   page: 'docs/monitor/dashboard.md',
   placement: 'reads',
@@ -14,7 +14,7 @@ export const dashboardCommand = command('dashboard [cluster]', {
       help: 'the port to listen on (default: 8009, or a free port if that is in use)',
       parse: portFrom,
     },
-    '--operator': 'allow actions, and print a login that is valid for this run',
+    '--operator': 'allow actions with the printed login',
     ...MEMBER_URL,
   },
 }).run(async ({ cluster, port, operator: isOperator = false, memberUrl: memberUrls }, session, { globals }) => {

@@ -129,10 +129,10 @@ export class Dashboard {
     });
   }
 
-  async stats(topic: StatsTopic, name: string, database: string | undefined): Promise<StatsTable> {
+  async stats(topic: StatsTopic, name: string, database: string | undefined, role: Role): Promise<StatsTable> {
     const call = statsCall(topic, { sort: SORTS[topic], database });
     try {
-      return statsTable(topic, await this.#fromFeature(topic, name, call));
+      return statsTable(topic, await this.#fromFeature(topic, name, call), role);
     } catch (error) {
       if (!(error instanceof Refusal) || error.problem.code !== MONITOR_ERRORS.statementsOff.code) throw error;
       return { columns: [], rows: [], note: `${error.problem.message}; ${error.problem.hint}.` };

@@ -14,7 +14,7 @@ export interface TlsFiles {
 export interface Exposure {
   readonly address: HostPort;
   readonly tlsFiles: TlsFiles | undefined;
-  /** Why the address is not the configured one. */
+  /** Why the address is not the configured one, or nobody can log in. */
   readonly problem?: Problem;
 }
 
@@ -25,7 +25,8 @@ export function exposureOf(
 ): Exposure | undefined {
   if (listen === undefined) return undefined;
   const own = certFile === undefined ? undefined : { certFile, keyFile };
-  if (isLoopback(listen.host)) return { address: listen, tlsFiles: own };
+  if (isLoopback(listen.host))
+    return { address: listen, tlsFiles: own, ...(users.length === 0 && { problem: DASHBOARD_ERRORS.noUsers() }) };
   const tlsFiles = own ?? restapiTls;
   if (users.length > 0 && tlsFiles !== undefined) return { address: listen, tlsFiles };
   const error = users.length === 0 ? DASHBOARD_ERRORS.loopbackWithoutUsers : DASHBOARD_ERRORS.loopbackWithoutTls;

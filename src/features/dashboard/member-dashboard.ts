@@ -38,8 +38,7 @@ export class MemberDashboard {
   }
 
   status(): DashboardStatus {
-    const { users = [] } = this.#context.settings();
-    return { url: this.#url() ?? null, login_required: users.length > 0, problem: this.#problem ?? null };
+    return { url: this.#url() ?? null, login_required: true, problem: this.#problem ?? null };
   }
 
   /** Makes the listener match the settings. Calls must not overlap. */

@@ -12,8 +12,7 @@ export interface Failure {
 
 export interface SessionInfo {
   readonly cluster: string;
-  /** Undefined if no users are configured. */
-  readonly user?: string | undefined;
+  readonly user: string;
   readonly role: Role;
   readonly csrfToken: string;
 }

@@ -5,7 +5,7 @@ import type { Shape } from '../../client/endpoint.ts';
 export const DASHBOARD_STATUS = z.object({
   /** The dashboard's address, or null if this member serves none. */
   url: z.string().nullable(),
-  /** False if no users are configured. */
+  /** Always true. Kornak 0.12 and older admitted viewers without a login if no users were configured. */
   login_required: z.boolean(),
   /** Both are absent unless setup has configured them, and before Kornak 0.5. */
   virtual_ip: z.object({ address: z.string(), is_held: z.boolean() }).optional(),

@@ -5,9 +5,10 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { DASHBOARD_ERRORS } from '../../../src/errors/features/dashboard.ts';
 import { MockCluster } from '../../support/mock-cluster.ts';
-import { mockUser, serveMock, withFeatures } from '../../support/mock-dashboard.ts';
+import { mockUser, serveMock, sessionHeaders, withFeatures } from '../../support/mock-dashboard.ts';
 
 const ALICE = mockUser('alice', 'operator', 'secret');
+const VICTOR = mockUser('victor', 'viewer', 'secret');
 const READS = [
   'session',
   'stream',
@@ -27,27 +28,19 @@ function post(url: string, body: unknown, headers: Record<string, string> = {}):
   });
 }
 
-/** Returns the headers of a request in the new session. */
-async function logIn(url: string): Promise<{ cookie: string; 'X-CSRF-Token': string }> {
-  const response = await post(`${url}api/login`, { user: 'alice', password: 'secret' });
-  const { csrfToken } = (await response.json()) as { csrfToken: string };
-  return { cookie: response.headers.getSetCookie()[0]?.split(';')[0] ?? '', 'X-CSRF-Token': csrfToken };
-}
-
 async function refusal(response: Promise<Response>): Promise<[number, string]> {
   const answer = await response;
   return [answer.status, ((await answer.json()) as { code: string }).code];
 }
 
 describe('without users', () => {
-  test('everyone can read, and nobody can change anything', async () => {
+  test('nobody reads anything, also on loopback, and the login says what to set', async () => {
     const { url } = await serveMock(new MockCluster(), []);
-    const session = (await (await fetch(`${url}api/session`)).json()) as { role: string; csrfToken: string };
-    expect(session.role).toBe('viewer');
-    for (const path of ['plan', 'operations'])
-      expect(
-        await refusal(post(`${url}api/${path}`, { kind: 'pause' }, { 'X-CSRF-Token': session.csrfToken })),
-      ).toEqual([403, DASHBOARD_ERRORS.readOnly.code]);
+    for (const path of READS) expect((await fetch(`${url}api/${path}`)).status).toBe(401);
+    expect(await refusal(post(`${url}api/login`, { user: '', password: '' }))).toEqual([
+      403,
+      DASHBOARD_ERRORS.noUsers.code,
+    ]);
   });
 
   test.each([
@@ -59,9 +52,7 @@ describe('without users', () => {
     ['localhost.other.test', 421],
   ])('the Host header %s gets status %d', async (host, status) => {
     const { url } = await serveMock(new MockCluster(), []);
-    const [response] = (await once(get(`${url}api/session`, { headers: { host: `${host}:8009` } }), 'response')) as [
-      IncomingMessage,
-    ];
+    const [response] = (await once(get(url, { headers: { host: `${host}:8009` } }), 'response')) as [IncomingMessage];
     expect(response.resume().statusCode).toBe(status);
   });
 });
@@ -69,7 +60,7 @@ describe('without users', () => {
 describe('with users', () => {
   test('no data is served before the login or after the logout', async () => {
     const { url } = await serveMock(withFeatures(new MockCluster()), [ALICE]);
-    const headers = await logIn(url);
+    const headers = await sessionHeaders(url, 'alice');
     const statuses = (given: Record<string, string>) =>
       Promise.all(READS.map(async (path) => (await fetch(`${url}api/${path}`, { headers: given })).status));
     expect(await statuses({})).toEqual(READS.map(() => 401));
@@ -83,7 +74,7 @@ describe('with users', () => {
   test('a session follows a change of the role, and ends with a change of the password', async () => {
     const users = [ALICE];
     const { url } = await serveMock(new MockCluster(), users);
-    const headers = await logIn(url);
+    const headers = await sessionHeaders(url, 'alice');
     users[0] = { ...ALICE, role: 'viewer' };
     expect(await refusal(post(`${url}api/plan`, { kind: 'pause' }, headers))).toEqual([
       403,
@@ -103,7 +94,7 @@ describe('with users', () => {
   ])('an action with %j is refused', async (override) => {
     const cluster = new MockCluster();
     const { url } = await serveMock(cluster, [ALICE]);
-    const headers = { ...(await logIn(url)), ...override };
+    const headers = { ...(await sessionHeaders(url, 'alice')), ...override };
     expect(await refusal(post(`${url}api/operations`, { kind: 'pause' }, headers))).toEqual([
       403,
       DASHBOARD_ERRORS.crossSite.code,
@@ -121,7 +112,7 @@ describe('with users', () => {
 
   test('an invalid or oversized request gets an error that says so', async () => {
     const { url } = await serveMock(new MockCluster(), [ALICE]);
-    const headers = await logIn(url);
+    const headers = await sessionHeaders(url, 'alice');
     const plan = (body: unknown) => refusal(post(`${url}api/plan`, body, headers));
     expect(await plan({ kind: 'switchover' })).toEqual([400, DASHBOARD_ERRORS.invalidRequest.code]);
     expect(await plan([])).toEqual([400, DASHBOARD_ERRORS.invalidRequest.code]);
@@ -137,16 +128,18 @@ test('the configuration is served without its secrets', async () => {
   cluster.config = {
     postgresql: { parameters: { archive_command: 'PGPASSWORD=hunter2 push %p', 'app.signing_key': 'hunter2' } },
   };
-  const { url } = await serveMock(cluster, []);
-  const text = await (await fetch(`${url}api/config`)).text();
+  const { url } = await serveMock(cluster, [VICTOR]);
+  const headers = await sessionHeaders(url, 'victor');
+  const text = await (await fetch(`${url}api/config`, { headers })).text();
   expect(text).toContain('archive_command');
   expect(text).not.toContain('hunter2');
 });
 
 test('many pages share one query', async () => {
   const cluster = withFeatures(new MockCluster());
-  const { url } = await serveMock(cluster, []);
-  await Promise.all(Array.from({ length: 20 }, () => fetch(`${url}api/stats/queries?member=pg1`)));
+  const { url } = await serveMock(cluster, [VICTOR]);
+  const headers = await sessionHeaders(url, 'victor');
+  await Promise.all(Array.from({ length: 20 }, () => fetch(`${url}api/stats/queries?member=pg1`, { headers })));
   expect(cluster.calls.filter((call) => call.url.endsWith('/stats/queries?sort=total'))).toHaveLength(1);
 });
 

@@ -1,7 +1,7 @@
 // Every page in Chromium, against a cluster in memory.
 import { readFileSync } from 'node:fs';
-import type { Browser, Page } from 'playwright-core';
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import type { Page } from 'playwright-core';
+import { describe, expect, test } from 'vitest';
 import { localProxyConfig } from '../../../src/client/connect/local-proxy.ts';
 import { recipeFor } from '../../../src/client/connect/recipe.ts';
 import { siteLosses } from '../../../src/core/explain/site-loss.ts';
@@ -9,17 +9,8 @@ import { emptyStatus } from '../../../src/features/backup/report.ts';
 import { crowdingOf } from '../../../src/features/routing/crowding.ts';
 import type { ProxyStatus } from '../../../src/features/routing/status.ts';
 import { endpointsOf } from '../../../src/setup/render/endpoints-file.ts';
-import {
-  chromiumMissing,
-  DESKTOP,
-  inspect,
-  launchBrowser,
-  logIn,
-  newProfile,
-  openPage,
-  PAGES,
-  PHONE,
-} from '../../support/browser.ts';
+import { chromiumMissing, DESKTOP, inspect, openPage, PAGES, PHONE, submitLogin } from '../../support/browser.ts';
+import { mockVisits, USERS } from '../../support/dashboard-visit.ts';
 import { MockCluster } from '../../support/mock-cluster.ts';
 import {
   MARKUP,
@@ -34,27 +25,8 @@ import {
 import { sessionList } from '../../support/session-rows.ts';
 import { specOf } from '../../unit/setup/fixtures.ts';
 
-const USERS = [mockUser('alice', 'operator', 'secret')];
-
 describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
-  let browser: Browser;
-  beforeAll(async () => {
-    browser = await launchBrowser();
-    return () => browser.close();
-  });
-
-  async function visit(cluster: MockCluster, users = USERS) {
-    const problems: string[] = [];
-    const served = await serveMock(cluster, users);
-    const profile = await newProfile(browser, problems);
-    onTestFinished(async () => {
-      await profile.close();
-      expect([...problems, ...cluster.errors]).toEqual([]);
-    });
-    const page = users.length === 0 ? await profile.newPage() : await logIn(profile, served.url, 'alice', 'secret');
-    if (users.length === 0) await page.goto(served.url);
-    return { ...served, page };
-  }
+  const visit = mockVisits();
 
   async function inspectAll(page: Page, state: string): Promise<void> {
     const looks = [
@@ -267,14 +239,14 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     cluster.routes['GET /kornak/routing/status'] = () => ({ proxies: [] });
     cluster.routes['GET /kornak/alerts/status'] = () => NO_ALERTS;
     cluster.members.pg3.upstream = 'pg2';
-    const { page } = await visit(cluster, []);
+    const { page } = await visit(cluster, [mockUser('alice', 'viewer', 'secret')]);
     await page.getByText('No proxies are registered').waitFor();
     await inspect(page, 'bare-Overview');
     await openPage(page, 'Backups');
     await page.getByText('Backups are not configured').waitFor();
     await inspect(page, 'bare-Backups');
     await openPage(page, 'Actions');
-    await page.getByText('This dashboard is read-only').waitFor();
+    await page.getByText('You are logged in as a viewer').waitFor();
     await inspect(page, 'bare-Actions');
   });
 
@@ -379,7 +351,7 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
 
   test('mark their data as stale while the server is away, and reconnect', async () => {
     const cluster = withFeatures(new MockCluster());
-    const { page, listener } = await visit(cluster, []);
+    const { page, listener } = await visit(cluster);
     await page.getByText('Notifications are off').waitFor();
     await listener.close();
     await page.getByRole('alert').getByText('This page is out of date').waitFor();
@@ -387,7 +359,8 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     await inspect(page, 'stale-Overview');
 
     cluster.members.pg3.answers = false;
-    await serveMock(cluster, [], listener.port);
+    await serveMock(cluster, USERS, listener.port);
+    await submitLogin(page, 'alice', 'secret');
     await page.getByRole('heading', { name: /^pg3 is unreachable/ }).waitFor();
     expect(await page.getByRole('alert').count()).toBe(0);
   });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MockCluster } from '../../support/mock-cluster.ts';
-import { mockUser, serveMock } from '../../support/mock-dashboard.ts';
+import { mockUser, serveMock, sessionHeaders } from '../../support/mock-dashboard.ts';
 
 const DIRECT = [
   ['GET', 'history'],
@@ -9,8 +9,9 @@ const DIRECT = [
 ];
 
 test.each(DIRECT)('%s /api/%s has the security headers and is not cached', async (method, path) => {
-  const { url } = await serveMock(new MockCluster(), []);
-  const { status, headers, body } = await fetch(`${url}api/${path}`, { method });
+  const { url } = await serveMock(new MockCluster(), [mockUser('victor', 'viewer', 'secret')]);
+  const session = await sessionHeaders(url, 'victor');
+  const { status, headers, body } = await fetch(`${url}api/${path}`, { method, headers: session });
   await body?.cancel();
   expect(status).toBe(200);
   expect(Object.fromEntries(headers)).toMatchObject({

@@ -52,6 +52,10 @@ describe('the address', () => {
     });
   });
 
+  test('comes with a problem on loopback too, if nobody can log in', () => {
+    expect(exposure({ listen: '127.0.0.1:8009' })?.problem?.code).toBe(DASHBOARD_ERRORS.noUsers.code);
+  });
+
   test('is loopback without TLS, even with users', () => {
     expect(exposure({ listen: '*:8009', users: [ALICE] })).toMatchObject({
       address: { host: '127.0.0.1' },

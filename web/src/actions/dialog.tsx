@@ -30,7 +30,6 @@ const Dialogs = createContext<{
 
 /** Why no action can be started now. */
 export function obstacleOf({ live, session }: Access): string | undefined {
-  if (session.user === undefined) return 'This dashboard is read-only, because no users are configured.';
   if (session.role !== 'operator') return 'You are logged in as a viewer. Changes need the operator role.';
   if (live.isStale) return 'There is no connection to the dashboard.';
   return live.overview?.etcd.isReachable === true ? undefined : 'etcd is unreachable.';

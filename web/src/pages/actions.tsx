@@ -28,16 +28,7 @@ export function ActionsPage(props: PageProps) {
   const { live, overview, session } = props;
   return (
     <>
-      {session.role !== 'operator' && (
-        <Notice level="info" title={obstacleOf(props) ?? ''}>
-          {session.user === undefined && (
-            <>
-              Add an operator to <code>kornak.dashboard.users</code>, or run <code>kornakctl dashboard --operator</code>
-              .
-            </>
-          )}
-        </Notice>
-      )}
+      {session.role !== 'operator' && <Notice level="info" title={obstacleOf(props) ?? ''} />}
       <Card title="Actions" aside="Each action shows its plan before it changes anything.">
         <ul class="actions">
           <Switchover overview={overview} />

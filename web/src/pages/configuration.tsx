@@ -24,7 +24,7 @@ const SCOPES = [
   ['all', 'All'],
 ] as const;
 
-/** An unfinished edit survives a visit to another page. */
+/** An unfinished edit survives a visit to another page, but not the end of the session. */
 let keptDraft: ConfigDocument | undefined;
 
 export function ConfigurationPage(props: PageProps) {

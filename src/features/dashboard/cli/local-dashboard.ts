@@ -27,15 +27,15 @@ export async function serveLocally(options: LocalOptions, session: Session): Pro
   const cluster = namedCluster(options.cluster, session);
   const settings = await loadKornakSection(DASHBOARD_SETTINGS, options.config, process.env);
   const source = await openSource(cluster, session, options.memberUrls);
-  const login = options.isOperator ? await temporaryLogin() : undefined;
-  const users = login === undefined ? (settings.users ?? []) : [login.user];
+  const configured = options.isOperator ? [] : (settings.users ?? []);
+  const login = await temporaryLogin(options.isOperator ? 'operator' : 'viewer', configured);
   const dashboard = new Dashboard(source);
   try {
-    const listener = await listenLocally(dashboard, users, options.port);
+    const listener = await listenLocally(dashboard, [...configured, login.user], options.port);
     terminal.progress(undefined);
     terminal.out(`Dashboard of ${cluster}: http://127.0.0.1:${listener.port}/`);
-    if (login !== undefined) terminal.out(`Log in as ${login.user.name} with the password ${login.password}`);
-    else if (users.length === 0) terminal.out('It is read-only. Pass --operator to allow actions.');
+    terminal.out(`Log in as ${login.user.name} with the password ${login.password}`);
+    if (!options.isOperator) terminal.talk('That login is read-only. Pass --operator to allow actions.');
     terminal.talk('Press Ctrl-C to stop.');
     await new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));
     await listener.close();
@@ -45,11 +45,16 @@ export async function serveLocally(options: LocalOptions, session: Session): Pro
   return 0;
 }
 
-/** Other users of this machine can reach localhost too, so actions always need a login. */
-async function temporaryLogin(): Promise<{ readonly user: DashboardUser; readonly password: string }> {
+/** Other users of this machine can reach localhost too, so every visitor needs a login. */
+async function temporaryLogin(
+  role: DashboardUser['role'],
+  others: readonly DashboardUser[],
+): Promise<{ readonly user: DashboardUser; readonly password: string }> {
   const password = randomBytes(12).toString('hex');
-  const name = (process.env['SUDO_USER'] ?? userName()).replaceAll(/[^\w.@-]/g, '_');
-  return { user: { name, role: 'operator', password: new Redacted(await newPasswordHash(password)) }, password };
+  let name = (process.env['SUDO_USER'] ?? userName()).replaceAll(/[^\w.@-]/g, '_');
+  const taken = new Set(others.map((user) => user.name));
+  while (taken.has(name)) name += '.local';
+  return { user: { name, role, password: new Redacted(await newPasswordHash(password)) }, password };
 }
 
 function listenLocally(

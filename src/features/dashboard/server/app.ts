@@ -12,6 +12,7 @@ import { requestedRecipe } from '../connect.ts';
 import type { Dashboard } from '../dashboard.ts';
 import { failureOf } from '../failure.ts';
 import type { SessionInfo, StatsTopic } from '../protocol.ts';
+import { shownLoad } from '../state/shown-statement.ts';
 import { type Assets, assetResponse } from './assets.ts';
 import { directJson, directResponses } from './direct-response.ts';
 import { eventStreams } from './event-stream.ts';
@@ -62,11 +63,11 @@ export function dashboardApp(parts: AppParts): Hono<Env> {
   app.post('/api/*', requireOperator);
   app.post('/api/plan', async (context) => {
     const action = actionFrom(await context.req.text());
-    return context.json(await dashboard.operations.plan(action, context.var.visitor.user ?? ''));
+    return context.json(await dashboard.operations.plan(action, context.var.visitor.user));
   });
   app.post('/api/operations', async (context) => {
     const action = actionFrom(await context.req.text());
-    return context.json(await dashboard.operations.start(action, context.var.visitor.user ?? ''), 202);
+    return context.json(await dashboard.operations.start(action, context.var.visitor.user), 202);
   });
 
   app.get('*', (context) => assetResponse(context, assets) ?? context.notFound());
@@ -86,7 +87,9 @@ function addReadRoutes(app: Hono<Env>, dashboard: Dashboard): void {
     );
   get('history', () => dashboard.history.recent(HOUR_MS));
   get('history/day', () => dashboard.history.recent(DAY_MS));
-  get('load', (member, { req }) => dashboard.history.load(req.query(), member));
+  get('load', async (member, { req, var: { visitor } }) =>
+    shownLoad(await dashboard.history.load(req.query(), member), visitor.role),
+  );
   get('samples', (_, { req }) => dashboard.history.samples(req.query()));
   get('growth', () => dashboard.history.growth());
   get('advice', () => dashboard.advice());
@@ -97,8 +100,8 @@ function addReadRoutes(app: Hono<Env>, dashboard: Dashboard): void {
   get('sessions', (member, { req, var: { visitor } }) =>
     dashboard.sessions(member, req.query('all') === 'true', visitor.role),
   );
-  get('stats/:topic{queries|tables|locks}', (member, { req }) =>
-    dashboard.stats(req.param('topic') as StatsTopic, member, req.query('database') || undefined),
+  get('stats/:topic{queries|tables|locks}', (member, { req, var: { visitor } }) =>
+    dashboard.stats(req.param('topic') as StatsTopic, member, req.query('database') || undefined, visitor.role),
   );
 }
 
@@ -118,6 +121,7 @@ function sessionInfo(visitor: Visitor, { source }: Dashboard): SessionInfo {
 function login({ sessions, dashboard, isTls, onLogin }: AppParts): (context: Context<Env>) => Promise<Response> {
   const limit = new LoginLimit();
   return async (context) => {
+    if (!sessions.hasUsers) return refuse(context, 403, DASHBOARD_ERRORS.noUsers());
     const body = recordFromJson(await context.req.text()) ?? {};
     const user = (textField(body, 'user') ?? '').slice(0, USER_LENGTH_MAX + 1);
     const from = context.env.incoming.socket.remoteAddress ?? '';
@@ -131,6 +135,7 @@ function login({ sessions, dashboard, isTls, onLogin }: AppParts): (context: Con
     onLogin({ user, from, isAccepted: token !== undefined });
     if (token === undefined || visitor === undefined) return refuse(context, 401, DASHBOARD_ERRORS.wrongPassword());
     limit.forget(from, user);
+    sessions.logOut(tokenOf(context));
     const secure = isTls || context.req.header('x-forwarded-proto') === 'https';
     setCookie(context, cookieName(context), token, {
       httpOnly: true,
@@ -157,5 +162,5 @@ function requireSession(sessions: Sessions): MiddlewareHandler<Env> {
 const requireOperator: MiddlewareHandler<Env> = async (context, next) => {
   const { role, user } = context.var.visitor;
   if (role === 'operator') return next();
-  return refuse(context, 403, user === undefined ? DASHBOARD_ERRORS.readOnly() : DASHBOARD_ERRORS.viewerOnly({ user }));
+  return refuse(context, 403, DASHBOARD_ERRORS.viewerOnly({ user }));
 };

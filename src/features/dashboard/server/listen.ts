@@ -6,7 +6,7 @@ import { createServer as createHttpsServer, Server as HttpsServer } from 'node:h
 import type { AddressInfo } from 'node:net';
 import { getRequestListener } from '@hono/node-server';
 import type { DashboardUser } from '../../../config/features/dashboard.ts';
-import { type HostPort, hostPortText, isLoopback } from '../../../config/values/address.ts';
+import { type HostPort, hostPortText } from '../../../config/values/address.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Dashboard } from '../dashboard.ts';
@@ -46,7 +46,7 @@ export async function listen(dashboard: Dashboard, options: ListenOptions): Prom
   const app = dashboardApp({
     dashboard,
     assets: await loadAssets(),
-    sessions: new Sessions(users, isLoopback(address.host)),
+    sessions: new Sessions(users),
     isTls: tls !== undefined,
     isKnownName: (name) =>
       hostNames().some((known) => known.toLowerCase() === name) || certificate?.checkHost(name) !== undefined,

@@ -8,8 +8,7 @@ export const SESSION_MS = 12 * 3_600_000;
 const SESSIONS_MAX = 1_000;
 
 export interface Visitor {
-  /** Undefined if no users are configured. */
-  readonly user: string | undefined;
+  readonly user: string;
   readonly role: Role;
   readonly csrfToken: string;
 }
@@ -20,21 +19,21 @@ interface StoredSession {
   readonly expiresAt: number;
 }
 
-export function newToken(): string {
+function newToken(): string {
   return randomBytes(32).toString('base64url');
 }
 
 export class Sessions {
   readonly #users: () => readonly DashboardUser[];
   readonly #sessions = new Map<string, StoredSession>();
-  readonly #anonymous: Visitor = { user: undefined, role: 'viewer', csrfToken: newToken() };
-  readonly #allowsAnonymous: boolean;
   #checks: Promise<unknown> = Promise.resolve();
 
-  /** With `allowsAnonymous`, everyone is a viewer for as long as there are no users. */
-  constructor(users: () => readonly DashboardUser[], allowsAnonymous: boolean) {
+  constructor(users: () => readonly DashboardUser[]) {
     this.#users = users;
-    this.#allowsAnonymous = allowsAnonymous;
+  }
+
+  get hasUsers(): boolean {
+    return this.#users().length > 0;
   }
 
   /** Returns the new session's token, or undefined if the name or the password is wrong. */
@@ -57,11 +56,9 @@ export class Sessions {
 
   /** A session follows the configuration: it takes the user's current role, and ends if the password changes. */
   visitor(token: string | undefined): Visitor | undefined {
-    const users = this.#users();
-    if (users.length === 0) return this.#allowsAnonymous ? this.#anonymous : undefined;
     const session = this.#sessions.get(token ?? '');
     if (session === undefined || Date.now() >= session.expiresAt) return undefined;
-    const user = users.find(({ name }) => name === session.user.name);
+    const user = this.#users().find(({ name }) => name === session.user.name);
     if (user === undefined || Buffer.compare(user.password.reveal().key, session.user.password.reveal().key) !== 0)
       return undefined;
     return { user: user.name, role: user.role, csrfToken: session.csrfToken };

@@ -9,6 +9,7 @@ import {
 import { liveRows, tableNotes } from '../../monitor/stats/notes.ts';
 import type { StatsData } from '../../monitor/stats/stats.ts';
 import type { DatabaseSession, DatabaseSessions, Role, StatsTable, StatsTopic } from '../protocol.ts';
+import { shownStatement } from './shown-statement.ts';
 
 type Column<Row> = readonly [
   title: string,
@@ -24,16 +25,16 @@ function table<Row>(rows: readonly Row[], columns: readonly Column<Row>[], note?
   };
 }
 
-export function statsTable<Topic extends StatsTopic>(topic: Topic, stats: StatsData[Topic]): StatsTable {
-  return TABLES[topic](stats);
+export function statsTable<Topic extends StatsTopic>(topic: Topic, stats: StatsData[Topic], role: Role): StatsTable {
+  return TABLES[topic](stats, role);
 }
 
-const TABLES: { readonly [Topic in StatsTopic]: (stats: StatsData[Topic]) => StatsTable } = {
-  queries: ({ rows, own_count: ownCount = 0 }) =>
+const TABLES: { readonly [Topic in StatsTopic]: (stats: StatsData[Topic], role: Role) => StatsTable } = {
+  queries: ({ rows, own_count: ownCount = 0 }, role) =>
     table(
       rows,
       [
-        ['Query', 'sql', (row) => row.query],
+        ['Query', 'sql', (row) => shownStatement(row.query, role)],
         ['Database', 'text', (row) => row.database],
         ['Mean', 'ms', (row) => row.mean_ms],
         ['Slowest', 'ms', (row) => row.max_ms],
@@ -62,9 +63,9 @@ const TABLES: { readonly [Topic in StatsTopic]: (stats: StatsData[Topic]) => Sta
         ...tableNotes(stats),
       ].join(' '),
     ),
-  locks: ({ rows }) =>
+  locks: ({ rows }, role) =>
     table(rows, [
-      ['Query', 'sql', (row) => row.query],
+      ['Query', 'sql', (row) => shownStatement(row.query, role)],
       ['PID', 'text', (row) => String(row.pid)],
       ['Blocked by', 'text', (row) => row.blocked_by.join(', ') || null],
       ['Waits for', 'text', (row) => (row.mode === null ? null : `${row.mode} on ${row.target}`)],
