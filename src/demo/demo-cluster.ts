@@ -7,7 +7,7 @@ import { DemoBackups } from './backups.ts';
 import { ClusterWatch } from './cluster-watch.ts';
 import { DemoDashboard } from './demo-dashboard.ts';
 import { configFileOf, type DemoHome, logFileOf } from './demo-home.ts';
-import { DemoProxies } from './demo-proxies.ts';
+import { DemoProxies, endpointsFileOf } from './demo-proxies.ts';
 import { etcdPasswordOf } from './demo-record.ts';
 import { lastLinesOf } from './file-tail.ts';
 import { DemoMember } from './member.ts';
@@ -75,6 +75,7 @@ export class DemoCluster {
     this.backups = new DemoBackups({ home: path, tables, report: options.onEvent });
     this.dashboard = new DemoDashboard({
       configFile: configFileOf(path, members[0]?.name ?? ''),
+      endpointsFile: endpointsFileOf(path),
       logFile: logFileOf(path, 'dashboard'),
       onStart,
       report: (text) => options.onEvent('demo', text),

@@ -8,6 +8,7 @@ import type { DashboardLogin } from './picture.ts';
 
 export interface DemoDashboardOptions {
   readonly configFile: string;
+  readonly endpointsFile: string;
   readonly logFile: string;
   readonly onStart: (program: Program) => void;
   readonly report: (text: string) => void;
@@ -33,10 +34,10 @@ export class DemoDashboard {
 
   /** The demo goes on if the dashboard does not start. */
   async start(signal: AbortSignal): Promise<void> {
-    const { configFile, logFile, onStart, report } = this.#options;
+    const { configFile, endpointsFile, logFile, onStart, report } = this.#options;
     // The log of a kept cluster has the login of an earlier run.
     rmSync(logFile, { force: true });
-    const command = KORNAK.ctl(configFile, 'dashboard', '--operator', '--port', '0');
+    const command = KORNAK.ctl(configFile, 'dashboard', '--operator', '--port', '0', '--endpoints-file', endpointsFile);
     const program = launch({ command, logFile, orphanSignal: 'KILL' });
     this.#program = program;
     onStart(program);

@@ -47,6 +47,9 @@ etcd3:
 kornak:
   history:
     enabled: true
+  probe:
+    enabled: true
+    interval: 1
 
 bootstrap:
   dcs:

@@ -10,7 +10,7 @@ const tellOtherTabs = tabs.postMessage.bind(tabs, 'changed');
 
 export function App() {
   const [session, setSession] = useState<SessionInfo | 'unknown' | 'none'>('unknown');
-  const first = useRef<SessionInfo>();
+  const first = useRef<SessionInfo | undefined>(undefined);
   // A document serves one session. Reloading it discards drafts, dialogs and data, wherever they are kept.
   const take = useCallback((next: SessionInfo | undefined): void => {
     first.current ??= next;

@@ -100,7 +100,7 @@ export const MONITOR_ERRORS = {
   sessionChanged: defineError({
     code: 'KN0635',
     message: 'session {pid} on {member} no longer does what was shown; nothing was changed',
-    hint: 'run "kornakctl sessions" again',
+    hint: 'list the sessions again; to end one whatever its transaction is, run "kornakctl sessions end" with --force',
   }),
   signalUnconfirmed: defineError({
     code: 'KN0636',

@@ -155,6 +155,7 @@ function repositoryStatus(service: Service): BackupStatus {
     running: runningOf(context),
     next_runs: nextRunsOf(context),
     suspension: state.suspension,
+    is_new: state.has_backups !== true,
     ...settingsShown(context.settings()),
   };
 }

@@ -15,13 +15,21 @@ export const dashboardCommand = command('dashboard [cluster]', {
       parse: portFrom,
     },
     '--operator': 'allow actions with the printed login',
+    '--endpoints-file <path>':
+      "a copy of a node's /etc/kornak/endpoints.json, from which the Connect page takes the proxies",
     ...MEMBER_URL,
   },
-}).run(async ({ cluster, port, operator: isOperator = false, memberUrl: memberUrls }, session, { globals }) => {
-  const { serveLocally } = await import('./cli/local-dashboard.ts');
-  const config = { configFile: globals.configFile, dcsUrl: globals.dcs ?? globals.dcsUrl, isInsecure: false };
-  return serveLocally({ cluster, config, port, isOperator, memberUrls }, session);
-});
+}).run(
+  async (
+    { cluster, port, operator: isOperator = false, memberUrl: memberUrls, endpointsFile },
+    session,
+    { globals },
+  ) => {
+    const { serveLocally } = await import('./cli/local-dashboard.ts');
+    const config = { configFile: globals.configFile, dcsUrl: globals.dcs ?? globals.dcsUrl, isInsecure: false };
+    return serveLocally({ cluster, config, port, isOperator, memberUrls, endpointsFile }, session);
+  },
+);
 
 export const hashPasswordCommand = command('hash-password', {
   group: 'Access and proxies',

@@ -27,6 +27,7 @@ import type {
 } from './protocol.ts';
 import type { DashboardSource } from './source.ts';
 import { ClusterMonitor, TICK_MS } from './state/cluster-monitor.ts';
+import { withoutPause } from './state/edited-config.ts';
 import { HistoryReader } from './state/history-reader.ts';
 import { valueText } from './state/members.ts';
 import { ReportPoller } from './state/report-poller.ts';
@@ -111,7 +112,8 @@ export class Dashboard {
   configDocument(role: Role): ConfigDocument {
     const { raw, revision = 0 } = this.#monitor.lastView?.config ?? {};
     if (raw === undefined) throw new Refusal(CTL_ERRORS.noConfigKey({ cluster: this.source.cluster }));
-    return { yaml: yamlBlock(role === 'operator' ? withoutSecrets(raw) : withoutLikelySecrets(raw)), revision };
+    const shown = withoutPause(role === 'operator' ? withoutSecrets(raw) : withoutLikelySecrets(raw));
+    return { yaml: yamlBlock(shown), revision: this.#monitor.editedRevisions.of(raw, revision) };
   }
 
   settings(name: string): Promise<readonly EffectiveSetting[]> {

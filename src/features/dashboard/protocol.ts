@@ -63,6 +63,8 @@ export interface Overview {
   readonly members: readonly MemberRow[];
   /** The members that an election would consider, best first. */
   readonly candidates: readonly string[];
+  /** Those, and then the members that a switchover may name, because it waits until they have all WAL. */
+  readonly switchoverCandidates: readonly string[];
   readonly synchronousMode: string;
   readonly isPaused: boolean;
   /** While etcd is unreachable, everything that comes from it dates from `lastSeenAt`. */
@@ -99,8 +101,9 @@ export interface LeaderChange {
   readonly to: string;
   readonly timeline?: number | undefined;
   readonly cause: string;
-  /** Undefined if the change was automatic. */
+  /** Who asked for it. Undefined if it was automatic, or if the audit lacks the request. */
   readonly actor?: string | undefined;
+  readonly isAutomatic: boolean;
   readonly totalMs: number;
   readonly steps: readonly {
     readonly name: string;
@@ -114,6 +117,8 @@ export interface LeaderChange {
 /** Both lists are newest first. */
 export interface Timeline {
   readonly entries: readonly TimelineEntry[];
+  /** How many older events are left out. `entries` has the whole stored audit. */
+  readonly omittedCount: number;
   readonly changes: readonly LeaderChange[];
 }
 
@@ -203,6 +208,8 @@ export interface Backups {
     readonly text: string;
   }[];
   readonly problems: readonly Failure[];
+  /** The cluster has never seen a backup there. */
+  readonly isNew?: boolean | undefined;
 }
 
 export interface Reports {
@@ -280,6 +287,8 @@ export interface SessionTarget {
   readonly pid: number;
   readonly startedAt: string;
   readonly queryStartedAt?: string | undefined;
+  /** Null if it had no transaction. */
+  readonly transactionStartedAt?: string | null | undefined;
   readonly waitsForStandby: boolean;
 }
 
@@ -337,7 +346,7 @@ export interface EffectiveSetting {
   readonly source: string;
 }
 
-/** The dynamic configuration, with its secrets masked. */
+/** The dynamic configuration, with its secrets masked and without `pause`. */
 export interface ConfigDocument {
   readonly yaml: string;
   readonly revision: number;

@@ -21,6 +21,8 @@ export interface DashboardSource {
   read(): Promise<EtcdReading>;
   /** REST API URLs by member name that are known without etcd. */
   knownApiUrls(): Readonly<Record<string, string>>;
+  /** Replaces setup's file of the clients' addresses. */
+  readonly endpointsFile?: string | undefined;
   readonly callApi: CallApi;
   readonly dcs: Dcs;
   /** Reports an unexpected error. */

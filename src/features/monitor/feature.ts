@@ -84,7 +84,7 @@ export const monitorFeature: Feature<'monitor', Monitor | undefined> = {
     }),
     routesOf<Monitor | undefined>()({
       ...MONITOR_API.signal,
-      doc: "Cancels the query of a session (`cancel`) or ends it (`end`), if `started_at` is the session's start time.",
+      doc: "Cancels the query of a session (`cancel`) or ends it (`end`), if `started_at` is the session's start time. With the parameter `transaction`, a start time or `none`, a session that is in another transaction is not ended.",
       query: SIGNAL_QUERY,
       body: SIGNAL_BODY,
       async handle({ query, body, caller = 'unknown' }, monitor) {

@@ -12,6 +12,7 @@ import {
   TABLE_SORTS,
 } from './choices.ts';
 import type { StatsView } from './stats/stats.ts';
+import { NO_TRANSACTION } from './sessions/sessions.ts';
 
 const SORTS: Partial<Record<StatsView, readonly string[]>> = { queries: QUERY_SORTS, tables: TABLE_SORTS };
 const CURSOR = z.object({ atMs: z.int().min(0), positions: z.record(z.string(), z.int().min(0)) });
@@ -52,7 +53,11 @@ export const SESSIONS_QUERY = z.object({
   database: z.string().optional(),
   all: FLAG.optional(),
 });
-export const SIGNAL_QUERY = z.object({ pid: PID, action: z.enum(SESSION_ACTIONS, oneOf(SESSION_ACTIONS)) });
+export const SIGNAL_QUERY = z.object({
+  pid: PID,
+  action: z.enum(SESSION_ACTIONS, oneOf(SESSION_ACTIONS)),
+  transaction: z.literal(NO_TRANSACTION).or(START).optional(),
+});
 export const SIGNAL_BODY = z.strictObject({
   started_at: START,
   query_started_at: START.optional(),

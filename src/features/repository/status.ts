@@ -171,6 +171,8 @@ const REPOSITORY_STATUS = z.object({
   suspension: SUSPENSION.optional(),
   /** Replaces the alerts' limit on the age of the newest backup. */
   max_age_seconds: z.number().optional(),
+  /** The cluster has never seen a backup in this repository. */
+  is_new: z.boolean().optional(),
 });
 
 /**

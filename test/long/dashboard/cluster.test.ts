@@ -53,7 +53,7 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard of a real cluster'
   }
 
   /** Opens the plan with one button, confirms it with another, and waits for the success. */
-  async function perform(page: Page, opener: string, verb: string): Promise<void> {
+  async function perform(page: Page, opener: string | RegExp, verb: string): Promise<void> {
     await page.getByRole('button', { name: opener }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByRole('listitem').first().waitFor({ timeout: 60_000 });
@@ -125,7 +125,7 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard of a real cluster'
     const page = await visit();
     await backupsReady(await cluster.primary());
     await openPage(page, 'Backups');
-    await perform(page, 'Back up now', 'Back up');
+    await perform(page, /Back up now|Take the first backup/, 'Back up');
     await page.getByRole('region', { name: 'Backups' }).getByText('Usable').first().waitFor();
     await page.locator('.lane .range').waitFor();
     await expectEvent(cluster, /Full backup: succeeded.*alice \(dashboard\)/);

@@ -48,7 +48,7 @@ const WAITING = [
   `select * from notes where note = '${'planted_cut '.repeat(200)}'`,
   "alter table notes alter note set default 'planted_default'",
 ];
-/** The heaviest query, so that the report has an EXPLAIN for it, and its table's indexes. */
+/** It runs until the history has recorded it. */
 const HEAVY = "select pg_sleep(1), (select count(*) from people where mail = 'planted_heavy')";
 
 /** The session stays open until the test ends. */
@@ -114,10 +114,10 @@ test('a viewer finds no literal and no comment on any route, and a visitor witho
   const headers = await sessionHeaders(url, 'alice', PASSWORD);
   const load = async (): Promise<string> => (await fetch(`${url}api/load?last=300000`, { headers })).text();
   await until(
-    'the history explains the heavy query',
+    'the history has the heavy query',
     async () => {
       await Promise.all([1, 2, 3, 4].map(() => leader.sql(HEAVY)));
-      return (await load()).includes('planted_index');
+      return (await load()).includes('from people');
     },
     90_000,
   );

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { shownStatement } from '../../../src/features/dashboard/state/shown-statement.ts';
+import { shownLoad, shownStatement } from '../../../src/features/dashboard/state/shown-statement.ts';
 import { withoutStatementSecrets } from '../../../src/features/monitor/secrets.ts';
+import { reportOf } from '../../support/mock-history.ts';
 
 test.each([
   [
@@ -18,4 +19,15 @@ test.each([
   const sent = withoutStatementSecrets(statement, []);
   expect(shownStatement(sent, 'viewer')).toBe(expected);
   expect(shownStatement(sent, 'operator')).toBe(sent);
+});
+
+test("a viewer reads a partial index's definition without its values", async () => {
+  const indexes = ["people_card: btree (card) WHERE (mail = 'ann'::text)"];
+  const tables = [{ name: 'people', rows: 1, dead_rows: 0, analyzed_at: null, indexes }];
+  const step = { query_key: '1/shop', member: 'pg1', database: 'shop', explain: [], notes: [], tables };
+  const report = { ...(await reportOf({ pg1: [] })), next_step: step };
+  expect(shownLoad(report, 'viewer').next_step?.tables[0]?.indexes).toEqual([
+    'people_card: btree (card) WHERE (mail = ?::text)',
+  ]);
+  expect(shownLoad(report, 'operator')).toEqual(report);
 });

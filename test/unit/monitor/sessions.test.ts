@@ -26,7 +26,8 @@ async function ctl(
     }),
   });
   const sent = session.calls.filter(({ method }) => method === 'POST').map(({ body }) => body);
-  return { code, sent, out: session.terminal.text, talk: session.terminal.talkLines.join('\n') };
+  const urls = session.calls.map(({ url }) => url);
+  return { code, sent, urls, out: session.terminal.text, talk: session.terminal.talkLines.join('\n') };
 }
 
 it('shows each session once, in a queue, behind two holders and in a deadlock', () => {
@@ -71,6 +72,15 @@ it('ends only the session that the operator has confirmed', async () => {
   expect(await ctl('sessions end --pid 7 --force', {}, [], false)).toMatchObject({ code: 1 });
 });
 
+it('binds the end of a session to the transaction that was shown, except with --force', async () => {
+  const open = { transaction_started_at: STARTED_AT };
+  expect((await ctl('sessions end --pid 7', open, ['y'])).urls.join()).toContain('?transaction=2026');
+  expect((await ctl('sessions end --pid 7', { transaction_started_at: null }, ['y'])).urls.join()).toContain(
+    '?transaction=none',
+  );
+  expect((await ctl('sessions end --pid 7 --force', open)).urls.join()).not.toContain('transaction');
+});
+
 it('releases a commit that waits for a standby only after a warning or with its own flag', async () => {
   const [waits, allowed] = [{ waits_for_standby: true }, { code: 0, sent: [{ allow_unreplicated: true }] }];
   expect(await ctl('sessions cancel --pid 7 --force', waits)).toMatchObject({ code: 1, sent: [] });
@@ -105,9 +115,12 @@ it('shows the queries of all sessions to operators only', () => {
   expect(JSON.stringify(shownSessions(sessionList(row(1)), 'viewer'))).not.toContain('ann@example.com');
 });
 
-it('shows the queries of a lock wait whatever the role', () => {
+it('shows the queries of a lock wait to a viewer without their values', () => {
   const waiter = { ...row(1), mode: 'ShareLock', target: 'transactionid 7' };
-  expect(statsTable('locks', { waiting_count: 1, rows: [waiter] }).rows[0]).toContain(waiter.query);
+  const shown = (role: 'viewer' | 'operator') =>
+    statsTable('locks', { waiting_count: 1, rows: [waiter] }, role).rows[0];
+  expect(shown('operator')).toContain(waiter.query);
+  expect(shown('viewer')).toContain('select * from orders where email = ?');
 });
 
 it.each(['end', 'cancel', 'end --force'])('"%s --dry-run" sends no signal', async (action) => {

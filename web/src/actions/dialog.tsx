@@ -37,11 +37,25 @@ export function obstacleOf({ live, session }: Access): string | undefined {
 
 export function ActionDialogProvider({ live, session, children }: Access & { readonly children: ComponentChildren }) {
   const [request, setRequest] = useState<ActionRequest>();
+  // An action outlasts its dialog, so its success is awaited here.
+  const awaited = useRef(new Map<string, ActionRequest['onSuccess']>()).current;
+  useEffect(() => {
+    for (const { id, state } of live.operations ?? []) {
+      if (state === 'succeeded') awaited.get(id)?.();
+      if (state !== 'running') awaited.delete(id);
+    }
+  });
   return (
     <Dialogs.Provider value={{ open: setRequest, obstacle: obstacleOf({ live, session }) }}>
       {children}
       {request && (
-        <ActionDialog request={request} live={live} session={session} onClose={() => setRequest(undefined)} />
+        <ActionDialog
+          request={request}
+          live={live}
+          session={session}
+          onStart={({ id }) => awaited.set(id, request.onSuccess)}
+          onClose={() => setRequest(undefined)}
+        />
       )}
     </Dialogs.Provider>
   );
@@ -75,9 +89,14 @@ function ActionDialog({
   request,
   live,
   session,
+  onStart,
   onClose,
-}: Access & { readonly request: ActionRequest; readonly onClose: () => void }) {
-  const { action, title, verb, onSuccess } = request;
+}: Access & {
+  readonly request: ActionRequest;
+  readonly onStart: (operation: Operation) => void;
+  readonly onClose: () => void;
+}) {
+  const { action, title, verb } = request;
   const dialog = useRef<HTMLDialogElement>(null);
   const closeButton = useRef<HTMLButtonElement>(null);
   const [plan, setPlan] = useState<Reply<Plan>>();
@@ -88,14 +107,13 @@ function ActionDialog({
     dialog.current?.showModal();
     void post<Plan>('plan', action, session.csrfToken).then(setPlan);
   }, [action]);
-  useEffect(() => {
-    if (operation?.state === 'succeeded') onSuccess?.();
-  }, [operation?.state]);
 
-  const confirm = (): void => {
+  const confirm = async (): Promise<void> => {
     setStarted('sent');
     closeButton.current?.focus();
-    void post<Operation>('operations', action, session.csrfToken).then(setStarted);
+    const reply = await post<Operation>('operations', action, session.csrfToken);
+    if (reply.value !== undefined) onStart(reply.value);
+    setStarted(reply);
   };
   return (
     <dialog ref={dialog} onClose={onClose} aria-labelledby="dialog-title">
@@ -116,7 +134,7 @@ function ActionDialog({
             type="button"
             class={['reinitialize', 'session'].includes(action.kind) ? 'button danger' : 'button primary'}
             disabled={!isRunnable(plan) || live.isStale}
-            onClick={confirm}
+            onClick={() => void confirm()}
           >
             {verb}
           </button>

@@ -8,7 +8,7 @@ export function changeTitle({ kind, from, to }: LeaderChange): string {
 }
 
 export function Waterfall({ change }: { readonly change: LeaderChange }) {
-  const { steps, cause, actor } = change;
+  const { steps, cause, actor, isAutomatic } = change;
   const endMs = Math.max(1, ...steps.map(({ startMs, durationMs }) => startMs + durationMs));
   const longestMs = Math.max(...steps.map(({ durationMs }) => durationMs));
   const percent = (ms: number): string => `${(100 * ms) / endMs}%`;
@@ -18,7 +18,7 @@ export function Waterfall({ change }: { readonly change: LeaderChange }) {
         <dt>Cause</dt>
         <dd>{sentence(cause)}</dd>
         <dt>Actor</dt>
-        <dd>{actor ?? 'Kornak, automatically'}</dd>
+        <dd>{actor ?? (isAutomatic ? 'Kornak, automatically' : 'Not recorded, or no longer in the audit')}</dd>
       </dl>
       <ol>
         {steps.map(({ name, member, text, startMs, durationMs }) => (

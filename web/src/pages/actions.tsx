@@ -80,8 +80,8 @@ function usePreparation(label: string) {
   return [start === 'now' && { prepares: false }, select] as const;
 }
 
-function Switchover({ overview: { leader, candidates } }: { readonly overview: Overview }) {
-  const [candidate, select] = useName('New primary', leader === undefined ? [] : candidates);
+function Switchover({ overview: { leader, switchoverCandidates } }: { readonly overview: Overview }) {
+  const [candidate, select] = useName('New primary', leader === undefined ? [] : switchoverCandidates);
   const [preparation, selectStart] = usePreparation('Hand over');
   const obstacle = leader === undefined ? NO_LEADER : candidate === '' ? ' No replica can take over now.' : '';
   return (
@@ -182,7 +182,7 @@ function Reinitialize({ overview: { members, leader } }: { readonly overview: Ov
 
 function Recent({ live: { operations = [], now } }: { readonly live: Live }) {
   return (
-    <Card title="Operations" aside={<a href="#/events">Full audit</a>}>
+    <Card title="Operations" aside={<a href="#/events?audit">Full audit</a>}>
       {operations.length === 0 && <p class="muted">No operation has run recently.</p>}
       {operations.map((operation, index) => (
         <details key={operation.id} class="row" open={index === 0 || operation.state === 'running'}>

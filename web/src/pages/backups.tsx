@@ -83,7 +83,7 @@ function Repository({ backups: all, now, name }: RepositoryProps) {
   const suffix = name === undefined ? '' : ` (${name} repository)`;
   const button = (
     <ActionButton action={{ kind: 'backup', type: 'full' }} title="Create a full backup" verb="Back up">
-      Back up now…
+      {all.isNew === true && backups.length === 0 ? 'Take the first backup…' : 'Back up now…'}
     </ActionButton>
   );
   return (

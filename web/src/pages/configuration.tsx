@@ -64,7 +64,9 @@ function PendingRestarts({ members }: { readonly members: readonly MemberRow[] }
 
 function Editor(props: PageProps) {
   const stored = useFetched<ConfigDocument>('config', `${props.overview.configRevision} ${props.live.sampled}`);
-  const [draft, setDraft] = useState(keptDraft);
+  // An action may clear the draft after this page was left and opened again, so the state only causes a render.
+  const [, setDraft] = useState(keptDraft);
+  const draft = keptDraft;
   const edit = (next: ConfigDocument | undefined): void => setDraft((keptDraft = next));
   const obstacle = obstacleOf(props);
   return (
@@ -96,7 +98,7 @@ function Editor(props: PageProps) {
                   verb="Apply"
                   isPrimary
                   isDisabled={draft === undefined}
-                  onSuccess={() => edit(undefined)}
+                  onSuccess={() => edit(keptDraft === draft ? undefined : keptDraft)}
                 >
                   Review changes…
                 </ActionButton>

@@ -6,8 +6,9 @@ import { Prose } from '../components/prose.tsx';
 import { Loading } from '../components/status.tsx';
 import { changeTitle, Waterfall } from '../components/waterfall.tsx';
 import { ago, clock, dateTime, longDay, TIME_ZONE } from '../format.ts';
+import { useHash } from '../hash.ts';
 import type { Live, PageProps } from '../live.ts';
-import type { LeaderChange, TimelineEntry } from '../protocol.ts';
+import type { LeaderChange, Timeline, TimelineEntry } from '../protocol.ts';
 
 const isRequest = ({ kind }: TimelineEntry): boolean => kind.startsWith('request.');
 const FILTERS = {
@@ -36,7 +37,7 @@ export function EventsPage({ live }: PageProps) {
           <Change key={change.at} change={change} live={live} isOpen={index === 0} />
         ))}
       </Card>
-      <Entries entries={timeline.entries} alerts={live.reports?.alertEvents.value} />
+      <Entries timeline={timeline} alerts={live.reports?.alertEvents.value} />
     </>
   );
 }
@@ -69,13 +70,14 @@ function Change({
 }
 
 function Entries({
-  entries,
+  timeline: { entries, omittedCount },
   alerts,
 }: {
-  readonly entries: readonly TimelineEntry[];
+  readonly timeline: Timeline;
   readonly alerts: readonly TimelineEntry[] | undefined;
 }) {
-  const [filter, setFilter] = useState<keyof typeof FILTERS>('all');
+  const [, parameters] = useHash();
+  const [filter, setFilter] = useState<keyof typeof FILTERS>(parameters.has('audit') ? 'requests' : 'all');
   const [search, setSearch] = useState('');
   const list = useMemo(() => {
     const shown = [...entries, ...(alerts ?? [])]
@@ -111,6 +113,14 @@ function Entries({
   return (
     <Card title="Timeline" aside={controls}>
       {list}
+      {filter === 'requests' && (
+        <p class="muted note">This is all that etcd stores. It keeps the newest 32 KiB of the audit.</p>
+      )}
+      {filter !== 'requests' && omittedCount > 0 && (
+        <p class="muted note">
+          Older events left out: {omittedCount}. <code>kornakctl events</code> can list them.
+        </p>
+      )}
     </Card>
   );
 }

@@ -78,6 +78,7 @@ function Headline({
           <span>
             <span>
               {changeTitle(change)}, {ago(change.at, live.now)}
+              {change.actor !== undefined && `, by ${change.actor}`}
             </span>
             <ChangeFigures change={change} live={live} />
           </span>

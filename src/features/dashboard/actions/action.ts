@@ -20,6 +20,7 @@ const ACTION = z.discriminatedUnion('kind', [
     pid: z.int().min(1),
     startedAt: NAME,
     queryStartedAt: NAME.optional(),
+    transactionStartedAt: NAME.nullish(),
     waitsForStandby: z.boolean(),
   }),
   z.object({ kind: z.literal('edit-config'), yaml: z.string(), revision: z.int() }),

@@ -6,6 +6,7 @@ import { mapFromYaml } from '../../../client/config-text.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { awaitLeaderTask } from '../../../client/leader-task.ts';
 import {
+  currentConfig,
   overrideWarnings,
   planConfigChange,
   runConfigChange,
@@ -39,12 +40,14 @@ import type { BackupType } from '../../repository/status.ts';
 import { planSignal, runSignal } from '../../monitor/sessions/signal.ts';
 import { shownProblem } from '../failure.ts';
 import type { Action, ConfigDocument, Overview, Plan } from '../protocol.ts';
+import { type EditedRevisions, withPauseOf } from '../state/edited-config.ts';
 import { survivalWarnings } from '../../../client/operations/survival.ts';
 
 export interface ActionFacts {
   readonly cluster: string;
   readonly view: ClusterView;
   readonly overview: Overview;
+  readonly revisions: EditedRevisions;
   /** Acts in the name of the dashboard's user. */
   readonly client: Client;
 }
@@ -92,8 +95,9 @@ function switchover(
   { leader, candidate, prepares = true }: Action & { readonly kind: 'switchover' },
   { cluster, view, overview, client }: ActionFacts,
 ): PlannedAction {
-  const plan = planLeaderChange({ action: 'switchover', cluster, view }, { leader, candidate });
-  if (!overview.candidates.includes(candidate)) throw new Refusal(DASHBOARD_ERRORS.unfitCandidate({ name: candidate }));
+  const plan = planLeaderChange({ action: 'switchover', cluster, view, allowsAsync: true }, { leader, candidate });
+  if (!overview.switchoverCandidates.includes(candidate))
+    throw new Refusal(DASHBOARD_ERRORS.unfitCandidate({ name: candidate }));
   return {
     preview: async () => ({
       steps: [
@@ -115,9 +119,11 @@ function rollingRestart(
   if (view.leader === undefined) throw new Refusal(CTL_ERRORS.noLeader());
   // The plan lists every member, so an interrupted run is not resumed.
   const plan = planRollingRestart(cluster, view, { isPending, resumes: false, withinMs: HEALTHY_WITHIN_MS });
-  const unhealthy = overview.members.filter(
-    ({ name, level }) => level !== 'ok' && view.members.some((it) => it.name === name),
-  );
+  const unhealthy = overview.members.filter(({ level }) => level !== 'ok');
+  const effectOn = (name: string): string =>
+    view.members.some((it) => it.name === name)
+      ? 'The restart waits up to 5 minutes for it.'
+      : 'This plan leaves it out.';
   return {
     preview: async () => ({
       steps: plan.steps.map(({ kind, name, why }) =>
@@ -126,7 +132,7 @@ function rollingRestart(
           : `Restart ${name} (${why}), and wait until the cluster is healthy.`,
       ),
       warnings: [
-        ...unhealthy.map(({ name, state }) => `${name} is ${state}. The restart waits up to 5 minutes for it.`),
+        ...unhealthy.map(({ name, state }) => `${name} is ${state}. ${effectOn(name)}`),
         ...messagesOf(await reviewRollingRestart(plan, client)),
       ],
     }),
@@ -199,12 +205,13 @@ const CONFIG_STEPS = [
 ];
 
 function configChange({ yaml, revision }: ConfigDocument, facts: ActionFacts): PlannedAction {
-  const { cluster, view, client } = facts;
+  const { cluster, view, revisions, client } = facts;
+  const stored = currentConfig(cluster, view);
   // The text replaces the whole document, so it must not be applied to a version that the user has not seen.
-  if (view.config.revision !== revision) throw new Refusal(DASHBOARD_ERRORS.configChanged());
+  if (revisions.of(stored, view.config.revision) !== revision) throw new Refusal(DASHBOARD_ERRORS.configChanged());
   const syntax: Warning[] = [];
   const wanted = mapFromYaml(yaml, 'the edited configuration', (message) => syntax.push({ message }));
-  const plan = planConfigChange(cluster, view, wanted);
+  const plan = planConfigChange(cluster, view, withPauseOf(stored, wanted));
   return {
     async preview() {
       if (plan === undefined) return { steps: [], warnings: messagesOf(syntax) };
@@ -218,7 +225,8 @@ function configChange({ yaml, revision }: ConfigDocument, facts: ActionFacts): P
       ]);
       return {
         steps: refusal === undefined ? CONFIG_STEPS : [],
-        warnings: messagesOf([...syntax, ...plan.warnings, ...overrides]),
+        // These warnings describe the applied change.
+        warnings: messagesOf(refusal === undefined ? [...syntax, ...plan.warnings, ...overrides] : syntax),
         diff,
         validation: report.map((line) => masked(line)),
         refusal: refusal && shownProblem(refusal),
@@ -271,12 +279,18 @@ function backup(type: BackupType, { cluster, view, client }: ActionFacts): Plann
 }
 
 function signalSession(
-  { signal: action, member: name, pid, startedAt, queryStartedAt, waitsForStandby }: Action & { kind: 'session' },
+  { signal: action, member: name, pid, startedAt, waitsForStandby, ...shown }: Action & { kind: 'session' },
   { view, client }: ActionFacts,
 ): PlannedAction {
   const member = view.members.find((it) => it.name === name);
   if (member === undefined) throw new Refusal(DASHBOARD_ERRORS.noMemberAnswers({ name }));
-  const target = { action, pid, started_at: startedAt, query_started_at: queryStartedAt };
+  const target = {
+    action,
+    pid,
+    started_at: startedAt,
+    query_started_at: shown.queryStartedAt,
+    transaction_started_at: shown.transactionStartedAt,
+  };
   return {
     async preview() {
       const { session, steps, warnings } = await planSignal(client, member, { ...target, allow_unreplicated: true });

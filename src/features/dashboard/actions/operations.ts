@@ -68,7 +68,13 @@ export class Operations {
     if (!hub.hasListeners) await monitor.refresh();
     const client = clientOf(source, callerOf(user));
     const { view } = await readExisting(source.cluster, client);
-    return planAction(action, { cluster: source.cluster, view, overview: monitor.overview(), client });
+    return planAction(action, {
+      cluster: source.cluster,
+      view,
+      overview: monitor.overview(),
+      revisions: monitor.editedRevisions,
+      client,
+    });
   }
 
   /** Rejects only if the action got no record. A later failure is in the record. */

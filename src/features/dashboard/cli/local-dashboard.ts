@@ -20,6 +20,7 @@ export interface LocalOptions {
   readonly port: number | undefined;
   readonly isOperator: boolean;
   readonly memberUrls: readonly string[];
+  readonly endpointsFile: string | undefined;
 }
 
 export async function serveLocally(options: LocalOptions, session: Session): Promise<number> {
@@ -29,7 +30,7 @@ export async function serveLocally(options: LocalOptions, session: Session): Pro
   const source = await openSource(cluster, session, options.memberUrls);
   const configured = options.isOperator ? [] : (settings.users ?? []);
   const login = await temporaryLogin(options.isOperator ? 'operator' : 'viewer', configured);
-  const dashboard = new Dashboard(source);
+  const dashboard = new Dashboard({ ...source, endpointsFile: options.endpointsFile });
   try {
     const listener = await listenLocally(dashboard, [...configured, login.user], options.port);
     terminal.progress(undefined);

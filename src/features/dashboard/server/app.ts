@@ -94,7 +94,7 @@ function addReadRoutes(app: Hono<Env>, dashboard: Dashboard): void {
   get('growth', () => dashboard.history.growth());
   get('advice', () => dashboard.advice());
   get('config', (_, { var: { visitor } }) => dashboard.configDocument(visitor.role));
-  get('connect', (_, { req }) => requestedRecipe(dashboard.source, req.query()));
+  get('connect', (_, { req }) => requestedRecipe(dashboard.source, req.query(), dashboard.source.endpointsFile));
   get('settings', (member) => dashboard.settings(member));
   get('databases', (member) => dashboard.databases(member));
   get('sessions', (member, { req, var: { visitor } }) =>

@@ -15,6 +15,7 @@ import type { Thresholds } from '../../health/thresholds.ts';
 import type { Hub } from '../hub.ts';
 import type { Overview } from '../protocol.ts';
 import type { DashboardSource, EtcdReading } from '../source.ts';
+import { EditedRevisions } from './edited-config.ts';
 import { overviewOf } from './overview.ts';
 import { timelineOf } from './timeline.ts';
 
@@ -31,6 +32,7 @@ const GATHER_MS = 60;
 const BUDGET_MS = 2_000;
 
 export class ClusterMonitor {
+  readonly editedRevisions = new EditedRevisions();
   readonly #source: DashboardSource;
   readonly #hub: Hub;
   readonly #known = new Map<string, { readonly apiUrl: string | undefined; readonly seenAt: number }>();

@@ -1,10 +1,12 @@
 // The overview, and its one sentence: is the cluster healthy, and would a failover now lose data?
 import { type Contender, contenders } from '../../../core/explain/candidates.ts';
 import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
+import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import type { PeerStatus } from '../../../core/model/observation.ts';
 import { seen, type Seen, unknown } from '../../../core/model/seen.ts';
 import { sizeText } from '../../../core/model/units.ts';
+import { ASYNC_CANDIDATE_CAPABILITY } from '../../../core/operations/leader-change.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { type ConditionName, CONDITIONS } from '../../health/catalog.ts';
@@ -75,7 +77,10 @@ export function overviewOf(sources: Sources): Overview {
     isChecking,
     leader: leaderName,
     members,
-    candidates: field.filter(({ rank }) => rank !== undefined).map(({ name }) => name),
+    candidates: field.filter(isRanked).map(({ name }) => name),
+    switchoverCandidates: field
+      .filter((it) => isRanked(it) || mayBeNamed(it, view, config, snapshot))
+      .map(({ name }) => name),
     synchronousMode: config.synchronousMode,
     isPaused: config.paused,
     etcd: etcdOf(sources, quorum),
@@ -91,6 +96,24 @@ function etcdOf({ snapshot: { view, members }, etcdSeenAt }: Sources, quorum: Qu
     degraded:
       view && quorum && quorum.healthy < quorum.size ? `${quorum.healthy} of ${quorum.size} members` : undefined,
   };
+}
+
+function isRanked({ rank }: Contender): boolean {
+  return rank !== undefined;
+}
+
+/** In synchronous mode, Patroni and older agents hand over only to a synchronous standby. */
+function mayBeNamed(
+  { name }: Contender,
+  view: ClusterView | undefined,
+  config: DynamicConfig,
+  snapshot: Snapshot,
+): boolean {
+  if (view === undefined) return false;
+  const allowsAsync = leaderMember(view)?.data.kornak?.can.includes(ASYNC_CANDIDATE_CAPABILITY) === true;
+  if (config.synchronousMode !== 'off' && !allowsAsync) return false;
+  const asked = { ...view, failover: { ...view.failover, value: { candidate: name } } };
+  return electionField(asked, config, snapshot).some((it) => it.name === name && isRanked(it));
 }
 
 /** Ranks the replicas with the function that the members use in an election. */

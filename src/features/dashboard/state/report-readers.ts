@@ -2,6 +2,7 @@
 import { callFeature } from '../../../client/feature-client.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { masked } from '../../../core/settings/mask.ts';
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { ALERTS_API } from '../../alerts/api.ts';
 import type { AlertsStatus, PendingStatus } from '../../alerts/status.ts';
 import { BACKUP_API } from '../../backup/api.ts';
@@ -35,6 +36,8 @@ type Reader<Name extends keyof Reports> = (
 const DOCTOR_MS = 25_000;
 /** A drill's event is published after its record has been stored. */
 const SAME_DRILL_MS = 60_000;
+/** A new repository has these until the primary has prepared it and taken a backup. Doctor reports them if they last. */
+const UNTIL_FIRST_BACKUP: ReadonlySet<string> = new Set([BACKUP_ERRORS.noStanza.code, BACKUP_ERRORS.noBackup.code]);
 const PROXY_NAMES = { haproxy: 'HAProxy', pgbouncer: 'PgBouncer' } as const;
 
 export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } = {
@@ -194,7 +197,10 @@ function repositoryOf(status: BackupStatus, events: readonly TimelineEntry[], no
         storedBytes: backup.repository_bytes,
       })),
     drills: withEarlierDrills(drills.map(drillOf), events),
-    problems: problems.map(({ code, message, hint }) => ({ code, message: masked(message), hint })),
+    isNew: status.is_new,
+    problems: problems
+      .filter(({ code }) => status.is_new !== true || !UNTIL_FIRST_BACKUP.has(code))
+      .map(({ code, message, hint }) => ({ code, message: masked(message), hint })),
   };
 }
 

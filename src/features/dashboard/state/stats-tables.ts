@@ -109,7 +109,7 @@ function shownSession(row: TreeSession, member: string, role: Role): DatabaseSes
     query: role === 'operator' ? row.query : null,
     target:
       canBeSignalled(row) && startedAt !== null
-        ? { member, pid, startedAt, queryStartedAt, waitsForStandby }
+        ? { member, pid, startedAt, queryStartedAt, transactionStartedAt: row.transaction_started_at, waitsForStandby }
         : undefined,
   };
 }

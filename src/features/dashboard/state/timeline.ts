@@ -14,7 +14,10 @@ import type { LeaderChange, Level, Timeline, TimelineEntry } from '../protocol.t
 import { requestText } from './request-text.ts';
 import type { AlertsStatus } from '../../alerts/status.ts';
 
-const ENTRIES_MAX = 300;
+/** Beside the audit, of which etcd keeps 32 KiB. */
+const EVENTS_MAX = 300;
+/** A smaller audit has not lost an entry yet. */
+const SMALL_AUDIT_CHARS = 8 * 1024;
 const CHANGES_MAX = 20;
 /** How long before a leader change a request may have caused it. */
 const REQUEST_MS = 60_000;
@@ -36,12 +39,13 @@ const STEP_NAMES: Readonly<Record<LinkName, string>> = {
 
 /** `events` are sorted by time. */
 export function timelineOf(events: readonly StoredEvent[]): Timeline {
-  const shown = events.slice(-ENTRIES_MAX);
+  const omitted = new Set(events.filter((event) => !isRequest(event)).slice(0, -EVENTS_MAX));
+  const shown = events.filter((event) => !omitted.has(event));
   const entries = shown.map((event, at) => ({
     ...entryOf(event),
     ...(isAnswered(event, shown.slice(at + 1)) && { isAnswered: true }),
   }));
-  return { entries: entries.toReversed(), changes: leaderChanges(events) };
+  return { entries: entries.toReversed(), omittedCount: omitted.size, changes: leaderChanges(events) };
 }
 
 /** An entry for the beginning of each alert, and one for its end. A failover and other news have events of their own. */
@@ -144,9 +148,16 @@ function changeOf(change: RoleChange, events: readonly StoredEvent[]): LeaderCha
     timeline,
     cause: masked((links.find(({ name }) => name !== 'last seen') ?? change.taken).text),
     actor: request && requesterOf(request),
+    isAutomatic: request === undefined && !isSwitchover && isAudited(startMs - REQUEST_MS, events),
     totalMs: Math.max(0, Math.round(totalMs)),
     steps,
   };
+}
+
+/** Whether the audit still has every request since that time. */
+function isAudited(sinceMs: number, events: readonly StoredEvent[]): boolean {
+  const audit = events.filter(isRequest);
+  return audit.some(({ wallMs }) => wallMs <= sinceMs) || JSON.stringify(audit).length < SMALL_AUDIT_CHARS;
 }
 
 /** The request for a leader change that was still unanswered when the change began. */

@@ -10,6 +10,7 @@ import { spreadCause } from './causes/spread.ts';
 import { busiestFinding, statementCauses } from './causes/statements.ts';
 import { leadingEvent, waitCauses } from './causes/waits.ts';
 import type { Evidence } from './evidence.ts';
+import { type Course, nearbyMarks } from './nearby-marks.ts';
 import type { Symptoms } from './symptoms.ts';
 import { sentences } from './words.ts';
 
@@ -24,7 +25,7 @@ export const NO_LEADER: LoadFinding = {
   hint: 'The cluster had no leader, or that member is down or has lost its history. The figures are incomplete.',
 };
 
-export function findingsOf(evidence: Evidence, symptoms: Symptoms): readonly LoadFinding[] {
+export function findingsOf(evidence: Evidence, symptoms: Symptoms, course: Course): readonly LoadFinding[] {
   const hasChanged = symptoms.state === 'worse' || symptoms.state === 'busier';
   const shared = [...waitCauses(evidence, hasChanged), ...resourceCauses(evidence, symptoms)];
   const explained = shared.flatMap(({ explains = [] }) => explains);
@@ -39,9 +40,10 @@ export function findingsOf(evidence: Evidence, symptoms: Symptoms): readonly Loa
   ]);
   const [first, ...others] = causes.map(({ finding }) => finding);
   if (symptoms.state === 'worse' && (first === undefined || (symptoms.isSlower && !explainsMost(causes, evidence))))
-    return [unexplained(evidence), ...causes.slice(0, FINDINGS_MAX - 1).map(({ finding }) => finding)];
+    return [unexplained(evidence, course), ...causes.slice(0, FINDINGS_MAX - 1).map(({ finding }) => finding)];
   if (first === undefined) return [busiestFinding(evidence) ?? []].flat();
-  const settings = listText(evidence.marks.filter(({ kind }) => kind === 'settings').map(({ text }) => text));
+  const changes = evidence.marks.filter(({ kind }) => kind === 'settings');
+  const settings = listText(nearbyMarks(changes, course, causes[0]?.explains).map(({ text }) => text));
   return [
     { ...first, hint: sentences(settings && `Settings changed at that time: ${settings}.`, first.hint) },
     ...others,
@@ -96,12 +98,14 @@ function outageCauses({ marks }: Evidence, { state }: Symptoms): readonly Cause[
   return [{ finding, stage: STAGES.failure, ms: 0 }];
 }
 
-function unexplained(evidence: Evidence): LoadFinding {
+function unexplained(evidence: Evidence, course: Course): LoadFinding {
   const { now, before, marks } = evidence;
   const growth = (wait: string): number => (now.waits[wait] ?? 0) - (before?.waits[wait] ?? 0);
   const [wait] = top(Object.keys(now.waits), growth, 1).filter((name) => growth(name) >= evidence.addedMs / 2);
   const event = wait === 'Other' ? leadingEvent(evidence, /^(?!(LW)?Lock:|IO:|IPC:SyncRep)/) : '';
-  const changes = listText([...new Set(marks.map(({ text }) => text))].toReversed());
+  const nearby = nearbyMarks(marks, course);
+  const related = marks.filter((mark) => mark.kind !== 'settings' || nearby.includes(mark));
+  const changes = listText([...new Set(related.map(({ text }) => text))].toReversed());
   return {
     kind: 'unexplained',
     summary: 'The history cannot tell why.',

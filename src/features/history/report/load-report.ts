@@ -69,7 +69,10 @@ export function loadReport(
     rates_before: ratesOf(evidence.before),
     // Without the leader, the period would look quiet.
     verdict: ms === 0 || lacksLeader ? null : { state: symptoms.state, summary: symptoms.summary },
-    findings: ms === 0 ? [] : [...(lacksLeader ? [NO_LEADER] : []), ...findingsOf(evidence, symptoms)],
+    findings:
+      ms === 0
+        ? []
+        : [...(lacksLeader ? [NO_LEADER] : []), ...findingsOf(evidence, symptoms, { points, stepMs: steps.step_ms })],
     next_step: null,
     spike: spikeIn(points, steps.step_ms),
     queries: queries.map(({ row }) => row),

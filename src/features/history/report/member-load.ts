@@ -11,7 +11,7 @@ import { keyParts, type Slice, type Usage, UsageSum } from '../usage.ts';
 const QUERIES_MAX = 200;
 const QUERIES_PER_POINT = 8;
 /** A change just before the period may be its cause. */
-const MARKS_BEFORE_MS = 2 * MINUTE_MS;
+export const MARKS_BEFORE_MS = 2 * MINUTE_MS;
 
 /** `database` limits the queries and the blockers. */
 export async function memberLoad(store: HistoryStore, steps: Steps, database?: string): Promise<MemberLoad> {

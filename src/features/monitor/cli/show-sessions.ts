@@ -103,6 +103,8 @@ export async function signalSession(options: SignalOptions, session: Session): P
     ...wanted,
     started_at: found.started_at ?? undefined,
     query_started_at: found.query_started_at ?? undefined,
+    // --force also ends a session that keeps beginning new transactions.
+    transaction_started_at: options.force === true ? undefined : found.transaction_started_at,
     allow_unreplicated: allowUnreplicated || found.waits_for_standby,
   });
   terminal.out(plain(`${action === 'cancel' ? 'Cancelled the query of' : 'Ended'} session ${pid} on ${member.name}`));

@@ -94,6 +94,7 @@ interface Signal extends SignalRequest {
   readonly action: SessionAction;
   readonly pid: number;
   readonly caller: string;
+  readonly transaction?: string | undefined;
 }
 
 /** Throws KornakError. The event has no query text, because it is stored in etcd and logged. */
@@ -103,19 +104,34 @@ export function signalSession(
   publish: (event: FeatureEvent) => void,
 ): Promise<SignalResult> {
   const { sql, name } = serverOf(member, { mayUseWalSender: true });
-  const { action, pid, caller, started_at: startedAt, allow_unreplicated: allowsUnreplicated = false } = signal;
+  const {
+    action,
+    pid,
+    caller,
+    transaction,
+    started_at: startedAt,
+    allow_unreplicated: allowsUnreplicated = false,
+  } = signal;
   const unknownOutcome = (error: unknown): never => {
     throw new KornakError(MONITOR_ERRORS.signalUnconfirmed({ pid, member: name, detail: errorText(error) }));
   };
   return sql(async (query) => {
-    const session = checkedSession((await readSessions(query)).sessions, { ...signal, member: name });
+    const session = checkedSession((await readSessions(query)).sessions, {
+      ...signal,
+      member: name,
+      transaction_started_at: transaction,
+    });
     const sameQuery = `state = 'active' and ${utc('query_start')} = ${literal(session.query_started_at ?? '')}`;
     const target = `pg_stat_activity where pid = ${pid} and ${utc('backend_start')} = ${literal(startedAt)}
       and ${action === 'cancel' ? sameQuery : 'true'}`;
+    const sameTransaction =
+      action === 'end' && transaction !== undefined
+        ? `(${utc('xact_start')} <> ${literal(transaction)}) is not true`
+        : 'true';
     // The statement that sends the signal repeats the checks.
     const [sent] = await query(
       `select pg_${action === 'cancel' ? 'cancel' : 'terminate'}_backend(pid) as is_sent, ${WAITS_FOR_STANDBY} as waited
-       from ${target} and (${allowsUnreplicated} or not (${WAITS_FOR_STANDBY}))`,
+       from ${target} and (${sameTransaction}) and (${allowsUnreplicated} or not (${WAITS_FOR_STANDBY}))`,
     ).catch(unknownOutcome);
     if (sent?.['is_sent'] !== true) throw new KornakError(MONITOR_ERRORS.sessionChanged({ pid, member: name }));
     publish({

@@ -68,6 +68,9 @@ export interface SessionFilter {
   readonly all?: boolean | undefined;
 }
 
+/** The value of the parameter `transaction` for a session that had none. */
+export const NO_TRANSACTION = 'none';
+
 export interface SignalRequest {
   readonly started_at: string;
   /** If given, only the query that started at this time is cancelled. */

@@ -8,6 +8,7 @@ import { MONITOR_API } from '../api.ts';
 import {
   canBeSignalled,
   clientText,
+  NO_TRANSACTION,
   type ServerSession,
   type SessionAction,
   type SessionFilter,
@@ -23,6 +24,8 @@ export interface SignalTarget extends Omit<SignalRequest, 'started_at'> {
   readonly pid: number;
   /** Undefined accepts the session that has the pid now. */
   readonly started_at: string | undefined;
+  /** The transaction that the user has seen, or null for none. If given, the end of the session rolls back no other. */
+  readonly transaction_started_at?: string | null | undefined;
 }
 
 export interface SignalPlan {
@@ -69,7 +72,11 @@ export function checkedSession<Session extends ServerSession>(
     throw new Refusal(MONITOR_ERRORS.serverProcess({ pid, member, type: session.backend_type }));
   if (session.waits_for_standby && target.allow_unreplicated !== true)
     throw new Refusal(MONITOR_ERRORS.waitsForStandby({ pid, member }));
-  if (target.action === 'end') return session;
+  if (target.action === 'end') {
+    const allowed = [null, undefined, target.transaction_started_at];
+    if (target.transaction_started_at === undefined || allowed.includes(session.transaction_started_at)) return session;
+    throw new Refusal(MONITOR_ERRORS.sessionChanged({ pid, member }));
+  }
   if (session.state !== 'active') throw new Refusal(MONITOR_ERRORS.noRunningQuery({ pid, member }));
   if (session.query_started_at !== (target.query_started_at ?? session.query_started_at))
     throw new Refusal(MONITOR_ERRORS.sessionChanged({ pid, member }));
@@ -102,8 +109,11 @@ export async function planSignal(client: Caller, member: Member, target: SignalT
 }
 
 /** Throws Refusal unless the query or the session has stopped. */
-export async function runSignal(client: Caller, member: Member, { action, pid, ...body }: SignalTarget): Promise<void> {
-  const call = { ...MONITOR_API.signal, params: { pid, action }, body };
+export async function runSignal(client: Caller, member: Member, target: SignalTarget): Promise<void> {
+  const { action, pid, transaction_started_at: seen, ...body } = target;
+  // It is in the query, because members before 0.13.0 refuse an unknown field in the body.
+  const transaction = seen === null ? NO_TRANSACTION : seen;
+  const call = { ...MONITOR_API.signal, params: { pid, action, transaction }, body };
   if ((await callFeature(client, member, call)).has_stopped) return;
   const detail = 'it has received the signal, but is still running';
   throw new Refusal(MONITOR_ERRORS.signalUnconfirmed({ pid, member: member.name, detail }));
