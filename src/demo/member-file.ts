@@ -21,6 +21,14 @@ export const SCOPE = 'demo';
 export const SUPERUSER = 'postgres';
 export const RESTAPI_USER = 'kornak';
 
+/** The probe measures the outage that the dashboard shows for a failover. */
+const FEATURES = `kornak:
+  history:
+    enabled: true
+  probe:
+    enabled: true
+    interval: 1`;
+
 export function memberFileText(
   member: MemberPlace,
   ports: DemoPorts,
@@ -44,12 +52,7 @@ etcd3:
   username: ${ETCD_USER}
   password: ${quoted(etcdPasswordOf(passwords))}
 
-kornak:
-  history:
-    enabled: true
-  probe:
-    enabled: true
-    interval: 1
+${FEATURES}
 
 bootstrap:
   dcs:

@@ -52,7 +52,7 @@ describe.skipIf(chromiumMissing !== undefined)('an operator in the dashboard', (
     await page.getByText('accepted a request to end session').waitFor();
   });
 
-  test('is told of a refused value in words that fit the page', async () => {
+  test('reads why a value is refused, in words that fit the page', async () => {
     const page = await visit();
     await openPage(page, 'Configuration');
     const editor = page.getByRole('textbox', { name: 'Cluster configuration' });
