@@ -25,6 +25,7 @@ const OWN_STATEMENT =
 /** A plain log has no application name, so the user and the statement must tell. */
 export function isOwnEntry({ user, application, statement, text }: LogEntry, agentRoles: readonly string[]): boolean {
   if ([PROBE_NAME, AUTH_USER].some((name) => user === name || text.includes(`"${name}"`))) return true;
+  if (user === undefined && statement?.includes(` ${PROBE_NAME}.`) === true) return true;
   if (application !== undefined) return new RegExp(OWN_APPLICATIONS).test(application);
   return (user === undefined || agentRoles.includes(user)) && OWN_STATEMENT.test(statement ?? '');
 }

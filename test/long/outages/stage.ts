@@ -25,7 +25,7 @@ const LOGIN = { user: 'shop', database: 'shop', password: 'shop-password' };
 const PARAMETERS = {
   shared_preload_libraries: 'pg_stat_statements',
   'pg_stat_statements.track_utility': 'off',
-  log_line_prefix: '%m [%p] %q%u@%d %h ',
+  log_line_prefix: '%m [%p] %q%h ',
 };
 const CALM_MS = 70_000;
 const NOTIFY_MS = 180_000;

@@ -20,7 +20,7 @@ test.each([
   ['[7] [unknown]@[unknown] 10.0.0.5 ', undefined, undefined, '10.0.0.5'],
   ['[7] ', undefined, undefined, undefined],
 ])('the prefix "%s" gives the names of the session', (prefix, user, database, address) => {
-  expect(entriesIn(`${TIME} ${prefix}ERROR:  division by zero`, 'stderr')).toEqual([
+  expect(entriesIn(`${TIME} ${prefix}ERROR:  division by zero`, 'stderr')).toMatchObject([
     { severity: 'ERROR', text: 'division by zero', user, database, address },
   ]);
 });

@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Catalog } from '../../../postgres/access/logs/catalogs.ts';
+import { forgeablePrefix } from '../../../postgres/access/logs/forged-lines.ts';
 import { collectorFile, LogTail } from '../../../postgres/access/logs/log-files.ts';
 import { Translator } from '../../../postgres/access/logs/translator.ts';
 import { hasQuotedSecret } from '../../../postgres/access/sql/statement-strings.ts';
@@ -17,6 +18,7 @@ import { refusalKey, refusalReason } from '../refusals.ts';
 import { added } from '../series.ts';
 import { HOUR_MS, MINUTE_MS } from '../tiers.ts';
 import { entriesIn, type LogEntry } from './log-entries.ts';
+import { withOwners } from './session-owners.ts';
 
 const SEVERITIES = new Set(['ERROR', 'FATAL', 'PANIC']);
 const ENGLISH = /^(LOG|ERROR|FATAL|PANIC|WARNING|NOTICE|INFO|DEBUG\d?)$/;
@@ -25,6 +27,8 @@ const IGNORED =
   /^(current transaction is aborted|canceling autovacuum task|the database system is |terminating (?!connection))|walreceiver|WAL stream|primary server|(?<!non-)replication/;
 /** Without a statement, the session was idle, as those of a pool are at a switchover. */
 const SESSION_ENDED = /^(terminating connection due to (administrator|idle-session)|connection to client lost)/;
+/** A port scanner causes these. */
+const NO_LOGIN = /frontend protocol|startup packet|unencrypted data|^canceling authentication/;
 const CRASH = /^[^:]+ \(PID \d+\) was terminated by signal/;
 /** The context of a message that a function has put together, perhaps from a client's value. Translations keep these words. */
 const RAISED = /^[^'"\n]*PL\/pgSQL.*RAISE/;
@@ -96,7 +100,9 @@ export class ErrorCounter {
       path: join(stateDir, 'postgres.log'),
       format: 'stderr',
     };
-    const entries = entriesIn(await this.#tail.next(path), format, this.#language?.translator);
+    const text = await this.#tail.next(path);
+    const prefix = text !== '' && format === 'stderr' ? await forgeablePrefix(dataDir) : undefined;
+    const entries = withOwners(entriesIn(text, format, this.#language?.translator, prefix));
     const found = errorsIn(entries, agentRolesOf(this.#member));
     this.#found.push(found);
     // Some languages keep the English severities. The errors must not wait for an overloaded server's answer.
@@ -117,7 +123,7 @@ export class ErrorCounter {
 export function errorTranslator(catalog: Catalog | undefined): Translator | undefined {
   const isKnown = (message: string): boolean =>
     errorKindOf(message) !== 'other' ||
-    [IGNORED, SESSION_ENDED, CRASH].some((pattern) => pattern.test(message)) ||
+    [IGNORED, SESSION_ENDED, NO_LOGIN, CRASH].some((pattern) => pattern.test(message)) ||
     (refusalReason(message) ?? safeErrorText(message)) !== undefined;
   return catalog && new Translator(catalog, isKnown);
 }
@@ -135,12 +141,18 @@ function merged(all: readonly Partial<LoggedErrors>[]): LoggedErrors {
 
 function errorIn(entry: LogEntry, agentRoles: readonly string[]): Partial<LoggedErrors> {
   const message = entry.text.slice(0, MESSAGE_CHARS).replace(/ at character \d+$/, '');
+  if (entry.mayBeForged === true && !isRefusal(entry, message)) return {};
   const isRaised = RAISED.test(entry.context?.slice(0, MESSAGE_CHARS) ?? '');
   if (!SEVERITIES.has(entry.severity)) return !isRaised && isCrash(entry, message) ? { errors: { crash: 1 } } : {};
   if (IGNORED.test(withoutQuoted(message)) || isOwnEntry(entry, agentRoles)) return {};
   const reason = entry.severity === 'FATAL' ? refusalReason(message) : undefined;
   if (reason !== undefined) return { errors: { login: 1 }, refusals: { [refusalIn(entry, reason)]: 1 } };
   return hadNoRequest(entry, message) ? {} : failedRequest(entry, isRaised ? '' : message);
+}
+
+/** A stranger can cause these anyway. They are short, so with some prefixes two in a row look like one forged line. */
+function isRefusal({ severity }: LogEntry, message: string): boolean {
+  return severity === 'FATAL' && (refusalReason(message) !== undefined || errorKindOf(message) === 'connections');
 }
 
 /** Empties the quoted names and values, which a client chooses. A value after a colon can itself contain quotes. */
@@ -171,13 +183,13 @@ function refusalIn({ text, user = '', database = '', address = '' }: LogEntry, r
   });
 }
 
-/** An unknown error without a user or a statement comes from a background process, such as the WAL receiver. */
-function hadNoRequest({ user, statement }: LogEntry, message: string): boolean {
+/** An unknown error without a client or a statement comes from a background process, such as the WAL receiver. */
+function hadNoRequest({ user, client, statement }: LogEntry, message: string): boolean {
   if (statement !== undefined) return statement.startsWith('START_REPLICATION');
-  return SESSION_ENDED.test(message) || (user === undefined && errorKindOf(message) === 'other');
+  const isSession = user !== undefined || (client !== undefined && !NO_LOGIN.test(message));
+  return SESSION_ENDED.test(message) || (!isSession && errorKindOf(message) === 'other');
 }
 
-function isCrash({ severity, user, address }: LogEntry, message: string): boolean {
-  const isFromClient = user !== undefined && address !== undefined;
-  return severity === 'LOG' && !isFromClient && message.includes('(PID') && CRASH.test(message);
+function isCrash({ severity, client }: LogEntry, message: string): boolean {
+  return severity === 'LOG' && client === undefined && message.includes('(PID') && CRASH.test(message);
 }

@@ -3,6 +3,7 @@
 import { detailKey, detailParts } from '../details.ts';
 import { grouped, top } from '../series.ts';
 import { shapeOf } from '../shape.ts';
+import { keyParts } from '../usage.ts';
 import type { StatementCounter } from './statements.ts';
 import { storedText } from './stored-text.ts';
 import type { Variants } from './variants.ts';
@@ -50,15 +51,23 @@ export function statementResults(
   const same = grouped(failed, (it) => detailKey(it.statement, it.database, it.kind, it.message));
   // The rarest come first, because a statement that fails often is reported by its rate.
   const failures = top(same.values(), (all) => -all.length, ERRORS_MAX).flatMap((all) => {
-    const [{ statement, database, kind, message }] = all;
+    const [{ statement, database: logged, kind, message }] = all;
     return partsOf(statement).map((part) => {
-      const key = detailKey(shapeOf(part.replaceAll(CONSTANT, (_, kept?: string) => kept ?? '?')), database);
+      const shape = shapeOf(part.replaceAll(CONSTANT, (_, kept?: string) => kept ?? '?'));
+      const database = logged || onlyDatabase(variants.keysOf(shape, ''));
+      const key = detailKey(shape, database);
       const { calls, newCalls } = totalsOf(key);
       const text = calls > 0 ? storedText(part, TEXT_CHARS) : '';
       return { key, text, database, kind, message, count: all.length, isMixed: newCalls > 0 };
     });
   });
   return { failures, callsOf: (key) => totalsOf(key).calls };
+}
+
+/** Where a statement has worked. Empty unless that is one database. */
+function onlyDatabase(keys: readonly string[]): string {
+  const [first = '', second] = new Set(keys.map((key) => keyParts(key).database));
+  return second === undefined ? first : '';
 }
 
 /** The log has a whole request, which may consist of several statements. Those before the one that fails go on working. */

@@ -2,10 +2,19 @@
 import { recordFromJson, textField } from '../../../core/layout/fields.ts';
 import type { LogFile } from '../../../postgres/access/logs/log-files.ts';
 import { CSV_COLUMN, csvRecords, type LogMessage, plainLines } from '../../../postgres/access/logs/log-messages.ts';
-import { type LoggedSession, sessionInPrefix } from '../../../postgres/access/logs/plain-line.ts';
+import {
+  clientInPrefix,
+  type LoggedSession,
+  pidInPrefix,
+  sessionInPrefix,
+} from '../../../postgres/access/logs/plain-line.ts';
 import type { Translator } from '../../../postgres/access/logs/translator.ts';
 
 export interface LogEntry extends LogMessage, LoggedSession {
+  /** Only from a plain log, whose prefix may lack the names. */
+  readonly pid?: number | undefined;
+  /** It may be a part of a name that a client has sent. */
+  readonly mayBeForged?: boolean;
   readonly application?: string | undefined;
   readonly statement?: string | undefined;
   readonly context?: string | undefined;
@@ -13,9 +22,14 @@ export interface LogEntry extends LogMessage, LoggedSession {
 
 const CONTINUATIONS = new Set(['DETAIL', 'HINT', 'QUERY', 'CONTEXT', 'STATEMENT', 'LOCATION', 'BACKTRACE']);
 
-/** With a translator, the severities are in English, and so are the known messages of errors and crashes. */
-export function entriesIn(text: string, format: LogFile['format'], translator?: Translator): readonly LogEntry[] {
-  const entries = format === 'stderr' ? plainEntries(text, translator) : structuredEntries(text, format);
+/** With a translator, the severities are in English, and so are the known messages of errors and crashes. `prefix` is from `forgeablePrefix`. */
+export function entriesIn(
+  text: string,
+  format: LogFile['format'],
+  translator?: Translator,
+  prefix?: string,
+): readonly LogEntry[] {
+  const entries = format === 'stderr' ? plainEntries(text, translator, prefix) : structuredEntries(text, format);
   return translator === undefined ? entries : entries.map((entry) => inEnglish(entry, translator));
 }
 
@@ -37,6 +51,7 @@ function fromCsv(fields: readonly string[]): LogEntry {
     user: field('user'),
     database: field('database'),
     address: field('address')?.replace(/:\d+$/, ''),
+    client: field('address'),
     statement: field('statement'),
     context: field('context'),
     application: field('application'),
@@ -54,6 +69,7 @@ function fromJson(line: string): readonly LogEntry[] {
       user: textField(record, 'user'),
       database: textField(record, 'dbname'),
       address: textField(record, 'remote_host'),
+      client: textField(record, 'remote_host'),
       statement: textField(record, 'statement'),
       context: textField(record, 'context'),
       application: textField(record, 'application_name'),
@@ -61,14 +77,18 @@ function fromJson(line: string): readonly LogEntry[] {
   ];
 }
 
+function sessionOf(prefix: string): Partial<LogEntry> {
+  return { ...sessionInPrefix(prefix), client: clientInPrefix(prefix), pid: pidInPrefix(prefix) };
+}
+
 /** A message that can be read in two ways is left out, with the lines that continue it. */
-function plainEntries(log: string, translator: Translator | undefined): readonly LogEntry[] {
+function plainEntries(log: string, translator: Translator | undefined, forgeable?: string): readonly LogEntry[] {
   const entries: (LogEntry | undefined)[] = [];
-  for (const { prefix, severity, text, isAmbiguous } of plainLines(log)) {
+  for (const { prefix, severity, text, isAmbiguous, mayBeForged } of plainLines(log, forgeable)) {
     const label = translator?.severity(severity) ?? severity;
     if (!CONTINUATIONS.has(label))
-      entries.push(isAmbiguous ? undefined : { severity, text, ...sessionInPrefix(prefix) });
-    else if (!isAmbiguous && (label === 'STATEMENT' || label === 'CONTEXT')) {
+      entries.push(isAmbiguous ? undefined : { severity, text, mayBeForged, ...sessionOf(prefix) });
+    else if (!isAmbiguous && !mayBeForged && (label === 'STATEMENT' || label === 'CONTEXT')) {
       const last = entries.pop();
       entries.push(last && (label === 'STATEMENT' ? { ...last, statement: text } : { ...last, context: text }));
     }

@@ -2,7 +2,7 @@
 // so those of a scanner or of a forgotten job do not count. Durations count slices.
 import { detailKey, detailParts } from '../details.ts';
 import type { Series } from '../model.ts';
-import { parseRefusal } from '../refusals.ts';
+import { parseRefusal, refusalKey } from '../refusals.ts';
 import { added, total } from '../series.ts';
 import { SLICE_MS } from '../tiers.ts';
 import {
@@ -41,7 +41,23 @@ const NONE: Series = {};
 
 /** The refusals that keep any application from its usual work. */
 export function lockouts(all: Applications, seen: Observation): Series {
-  return Object.fromEntries(all.list.flatMap((it) => Object.entries(lockoutOf(it, all, seen))));
+  // A refusal without a user can match several applications, and counts once.
+  const found = new Map(
+    all.list.flatMap((it) =>
+      Object.entries(lockoutOf(it, all, seen)).map(([refusal, count]) => [
+        refusal,
+        { [withUser(refusal, it.key)]: count },
+      ]),
+    ),
+  );
+  return added([...found.values()]);
+}
+
+/** When PostgreSQL refuses a database, its message has no user, and setup's log_line_prefix has none either. */
+function withUser(refusal: string, applicationKey: string): string {
+  const login = parseRefusal(refusal);
+  const [user = ''] = detailParts(applicationKey);
+  return login.user === '' && login.pooler === '' ? refusalKey({ ...login, user }) : refusal;
 }
 
 export function lockoutOf(application: Application, all: Applications, seen: Observation): Series {

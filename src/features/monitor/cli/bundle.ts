@@ -21,6 +21,7 @@ import { MONITOR_API, statsCall } from '../api.ts';
 import { LINES_MAX, LOG_SOURCES } from '../choices.ts';
 import type { DoctorReport } from '../doctor/report.ts';
 import { inTimeOrder, type LogEntry } from '../logs/logs.ts';
+import { serverMessagesIn } from '../logs/server-messages.ts';
 import { withoutSecretText, withoutSecretValues } from '../secrets.ts';
 import { plain } from '../text.ts';
 import { reportLines } from './print-report.ts';
@@ -91,6 +92,7 @@ async function bundleFiles({ report, snapshot, found }: Examination, session: Se
   const about = [
     `kornakctl ${ownVersion()}, ${report.checked_at}`,
     `Times in logs.txt are in ${new Intl.DateTimeFormat().resolvedOptions().timeZone}.`,
+    "It has PostgreSQL's own messages, but no errors or statements of clients, because they may contain data.",
   ];
   return [
     [
@@ -145,7 +147,8 @@ async function memberFiles(
       feature({ ...MONITOR_API.logs, params: { source, lines: LINES_MAX } }),
     );
     missing.push(...(found?.notes ?? []).map(({ text }) => `Not collected: ${source} log of ${member.name}: ${text}`));
-    return found?.entries ?? [];
+    const entries = found?.entries ?? [];
+    return source === 'postgres' ? serverMessagesIn(entries) : entries;
   });
   return { files: await Promise.all(requests), logs: (await Promise.all(logs)).flat() };
 }

@@ -54,7 +54,12 @@ export function firstTime(text: string, style: LogStyle): number | undefined {
 
 function readable(raw: string, format: LogStyle['format']): string | undefined {
   const messages = format === 'stderr' ? [] : messagesIn(raw, format);
-  return messages.length === 0 ? undefined : messages.map(({ severity, text }) => `${severity}:  ${text}`).join('\n');
+  // As in a plain log with setup's prefix, a client's address comes first, and a tab starts a further line of a message.
+  const lines = messages.map(
+    ({ client, severity, text }) =>
+      `${client === undefined ? '' : `${client} `}${severity}:  ${text.replaceAll('\n', '\n\t')}`,
+  );
+  return lines.length === 0 ? undefined : lines.join('\n');
 }
 
 export function stampOf(line: string, { zone, modifiedMs }: Omit<LogStyle, 'format'>): Stamp | undefined {

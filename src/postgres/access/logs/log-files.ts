@@ -6,7 +6,7 @@ import { readIfPresent } from '../../../system/write-file.ts';
 /** In order of preference. The logging collector writes every message to each of its files. */
 const FORMATS = ['jsonlog', 'csvlog', 'stderr'] as const;
 /** Only this much of the end of a file is read at a time. */
-const READ_BYTES_MAX = 65_536;
+export const READ_BYTES_MAX = 65_536;
 
 export interface LogFile {
   readonly format: (typeof FORMATS)[number];

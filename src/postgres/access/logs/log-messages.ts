@@ -1,5 +1,6 @@
 // Extracts messages from PostgreSQL's three log formats. The text may begin or end in the middle of a message.
 import { recordFromJson, textField } from '../../../core/layout/fields.ts';
+import { forgeableSpans } from './forged-lines.ts';
 import type { LogFile } from './log-files.ts';
 import { clientInPrefix, type PlainLine, relayedMessage, splitPlainLine } from './plain-line.ts';
 
@@ -7,8 +8,8 @@ export interface LogMessage {
   /** LOG, FATAL, DETAIL and so on, in the server's language. */
   readonly severity: string;
   readonly text: string;
-  /** Set if the log shows that a client's session has written it. */
-  readonly user?: string | undefined;
+  /** The client's address, or else its user, if the log shows that a client's session has written it. */
+  readonly client?: string | undefined;
 }
 
 export const CSV_COLUMN = {
@@ -26,39 +27,54 @@ const CSV_START = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} [^,\s]{1,16},/gm;
 const CSV_FIELD = /(?:"([^"]*(?:""[^"]*)*)"|([^,\n"]*))(,|\n|$)/y;
 const CSV_FIELDS_MAX = 40;
 
-/** A plain line that can be read in two ways is left out, unless it has the form of a relayed error. */
-export function messagesIn(text: string, format: LogFile['format']): readonly LogMessage[] {
+/**
+ * A plain line that can be read in two ways is left out, unless it has the form of a relayed error. So is one that may be forged, if
+ * the result of `forgeablePrefix` is given.
+ */
+export function messagesIn(text: string, format: LogFile['format'], prefix?: string): readonly LogMessage[] {
   if (format === 'csvlog') return csvRecords(text).flatMap(fromCsv);
   if (format === 'jsonlog') return text.split('\n').flatMap(fromJson);
-  return plainLines(text)
-    .filter((line) => !line.isAmbiguous || relayedMessage(line.text) !== undefined)
-    .map((line) => ({ severity: line.severity, text: line.text, user: clientInPrefix(line.prefix) }));
+  return plainLines(text, prefix)
+    .filter((line) => !line.mayBeForged && (!line.isAmbiguous || relayedMessage(line.text) !== undefined))
+    .map((line) => ({ severity: line.severity, text: line.text, client: clientInPrefix(line.prefix) }));
 }
 
 /** A line that starts with a tab continues a message. It may be a client's text, so it never starts one. */
-export function plainLines(text: string): readonly PlainLine[] {
-  return text.split(/\r?\n(?!\t)/).flatMap((record) => {
+export function plainLines(text: string, prefix?: string): readonly (PlainLine & { readonly mayBeForged: boolean })[] {
+  const spans = prefix === undefined ? [] : forgeableSpans(text, prefix);
+  let offset = 0;
+  return text.split(/\n(?!\t)/).flatMap((raw) => {
+    const mayBeForged = spans.some((span) => span.start <= offset && offset < span.end);
+    offset += raw.length + 1;
+    const record = raw.replace(/\r$/, '');
     const end = record.indexOf('\n');
     const line = record.startsWith('\t') ? undefined : splitPlainLine(end < 0 ? record : record.slice(0, end));
     if (line === undefined) return [];
-    return end < 0 ? line : { ...line, text: line.text + record.slice(end).replaceAll('\n\t', '\n') };
+    const rest = end < 0 ? '' : record.slice(end).replaceAll('\n\t', '\n');
+    return { ...line, text: line.text + rest, mayBeForged };
   });
 }
 
 function fromJson(line: string): readonly LogMessage[] {
   const record = recordFromJson(line) ?? {};
-  return withDetail(...['error_severity', 'message', 'detail', 'user'].map((name) => textField(record, name)));
+  const field = (name: string): string | undefined => textField(record, name);
+  return withDetail(field('error_severity'), field('message'), field('detail'), field('remote_host') ?? field('user'));
 }
 
 function fromCsv(fields: readonly string[]): readonly LogMessage[] {
-  const { severity, message, detail, user } = CSV_COLUMN;
-  return withDetail(fields[severity], fields[message], fields[detail], fields[user] || undefined);
+  const { severity, message, detail, address, user } = CSV_COLUMN;
+  return withDetail(
+    fields[severity],
+    fields[message],
+    fields[detail],
+    fields[address]?.replace(/:\d+$/, '') || fields[user] || undefined,
+  );
 }
 
-function withDetail(severity = '', message = '', detail = '', user?: string): readonly LogMessage[] {
+function withDetail(severity = '', message = '', detail = '', client?: string): readonly LogMessage[] {
   const all = [
-    { severity, text: message, user },
-    { severity: 'DETAIL', text: detail, user },
+    { severity, text: message, client },
+    { severity: 'DETAIL', text: detail, client },
   ];
   return all.filter(({ text }) => text !== '');
 }

@@ -25,6 +25,8 @@ const HEAD_CHARS = 600;
 const LABEL = /(?<!\p{L})(\p{L}{1,32})\s?[:：] {2}/u;
 /** No language has a lowercase Latin letter in a severity. */
 const SEVERITY = /(?<!\p{L})[^\P{L}a-z]{1,32}\s?[:：] {2}/u;
+/** The address of a client on the Unix socket. */
+const LOCAL = '[local]';
 /** log_error_verbosity adds it. */
 const SQLSTATE = /^[0-9A-Z]{5}: /;
 
@@ -54,17 +56,30 @@ export function relayedMessage(text: string): string | undefined {
   return SEVERITY.test(firstLine) ? undefined : relayed.replace(SQLSTATE, '');
 }
 
-/** The user, if the prefix shows for certain that a client's session wrote the line. Fixed text can look like a name, so an address must confirm it. */
+/**
+ * The client's address, if the prefix shows that a client's session wrote the line. Fixed text can name the server's own address, so
+ * it must end the prefix, as setup's does, or come with a user.
+ */
 export function clientInPrefix(prefix: string): string | undefined {
   const { user, address } = sessionInPrefix(prefix);
-  return address !== undefined || prefix.includes('[local]') ? user : undefined;
+  if (address === undefined) return undefined;
+  const rest = prefix.slice(prefix.lastIndexOf(address) + address.length);
+  return user !== undefined || /^(\(\d+\))? ?$/.test(rest) ? address : undefined;
 }
 
-/** It understands `%u@%d`, as with setup and on Debian, and `user=%u`, `db=%d`, `%h` and `%r`. */
+/** It understands `[%p]`. */
+export function pidInPrefix(prefix: string): number | undefined {
+  const [, pid] = /\[(\d{1,9})\]/.exec(prefix) ?? [];
+  return pid === undefined ? undefined : Number(pid);
+}
+
+/** It understands `%u@%d`, as on Debian, and `user=%u`, `db=%d`, `%h` and `%r`. */
 export function sessionInPrefix(prefix: string): LoggedSession {
   const [, user] = /\buser=([^\s,[\]]*)/.exec(prefix) ?? [];
   const [, database] = /\bdb=([^\s,[\]]*)/.exec(prefix) ?? [];
-  const address = prefix.split(/[\s,=()[\]]/).findLast((word) => /[.:]/.test(word) && isIP(word) !== 0);
+  const address = prefix.includes(LOCAL)
+    ? LOCAL
+    : prefix.split(/[\s,=()[\]]/).findLast((word) => /[.:]/.test(word) && isIP(word) !== 0);
   if (user !== undefined && database !== undefined)
     return { user: user || undefined, database: database || undefined, address };
   // A user's name may be an email address, so the last @ is the separator.

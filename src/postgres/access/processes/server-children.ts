@@ -35,6 +35,10 @@ export function childOf(pid: number): ServerChild | undefined {
   return childFromTitle(leader === undefined ? text : titleOf(Number(leader)));
 }
 
+export function isCheckpointer(pid: number): boolean {
+  return /^postgres: (?:.*?: )?checkpointer\b/.test(titleOf(pid)) && childOf(pid)?.isService === true;
+}
+
 function titleOf(pid: number): string {
   return Buffer.from(title(pid), 'latin1').toString();
 }

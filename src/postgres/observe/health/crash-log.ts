@@ -118,7 +118,7 @@ function statementIn(record: string, format: LogFile['format']): string | undefi
 
 function endOf(line: string, format: LogFile['format']): ProcessEnd | undefined {
   const [message] = messagesIn(closed(line, format), format);
-  if (message === undefined || message.user !== undefined || NOT_THE_POSTMASTER.test(message.severity))
+  if (message === undefined || message.client !== undefined || NOT_THE_POSTMASTER.test(message.severity))
     return undefined;
   return parseEnd(message.text);
 }

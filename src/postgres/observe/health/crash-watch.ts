@@ -8,7 +8,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import { type FileOwner, readIfPresent } from '../../../system/write-file.ts';
 import { pidFrom } from '../../access/processes/find-postmaster.ts';
-import { type ServerChild, serverChildren } from '../../access/processes/server-children.ts';
+import { childOf, isCheckpointer, type ServerChild, serverChildren } from '../../access/processes/server-children.ts';
 import { reasonOf } from '../../access/base/job-failure.ts';
 import { CrashLog } from './crash-log.ts';
 import { addCrashes, type Crash, CRASHES_MAX, crashText, type ProcessEnd } from './crash-record.ts';
@@ -21,6 +21,13 @@ interface Parts {
   readonly log: Log;
   /** When the agent last reported that PostgreSQL was fenced, on the boot clock. */
   readonly fencedMs: () => number | undefined;
+}
+
+interface Logged {
+  readonly crash: Crash;
+  readonly atMs: number;
+  /** A process that does not survive this crash. Undefined if none is known. */
+  readonly witness: number | undefined;
 }
 
 const INTERVAL_MS = 2_000;
@@ -36,6 +43,9 @@ export class CrashWatch {
   #exits: readonly { readonly end: ProcessEnd; readonly atMs: number }[] = [];
   /** From the last two checks. The log does not name the user of a crashed process, and its title is gone by then. */
   #children: readonly ReadonlyMap<number, ServerChild>[] = [];
+  /** From the same two checks. */
+  #checkpointers: readonly (number | undefined)[] = [];
+  #unconfirmed: readonly Logged[] = [];
   #unsaved: readonly Crash[] = [];
 
   constructor(parts: Parts, readOomKills = oomKills) {
@@ -69,20 +79,52 @@ export class CrashWatch {
   /** What cannot be saved, as on a full disk, is saved by a later call. */
   async check(postmaster?: PostmasterId): Promise<void> {
     const { stateDir, runAs, clock, log } = this.#parts;
-    const ends = [...(await this.#log.next()), ...this.#takeExits()];
+    const logged = await this.#log.next();
     const kills = this.#readOomKills();
     if (kills !== undefined && kills > (this.#oomKills ?? kills)) this.#oomKillMs = clock.bootMs();
     this.#oomKills = kills;
-    const crashes = ends.map((end) => {
-      const { user, database } = this.#children.find((each) => each.has(end.pid))?.get(end.pid) ?? {};
-      return { ...end, user, database, at_ms: Date.now(), is_out_of_memory: this.#isOutOfMemory(end) };
-    });
+    const crashes = [...this.#confirmed(logged), ...this.#takeExits().map((end) => this.#crashOf(end))];
     const [last = new Map<number, ServerChild>()] = this.#children;
     if (postmaster !== undefined) this.#children = [serverChildren(postmaster, last), last];
+    this.#noteCheckpointer();
     for (const crash of crashes) log.log('WARNING', `PostgreSQL's ${crashText(crash)}`);
     this.#unsaved = [...this.#unsaved, ...crashes].slice(-CRASHES_MAX);
     if (this.#unsaved.length > 0) await addCrashes(stateDir, runAs, this.#unsaved);
     this.#unsaved = [];
+  }
+
+  #crashOf(end: ProcessEnd): Crash {
+    const { user, database } = this.#childOf(end.pid) ?? {};
+    return { ...end, user, database, at_ms: Date.now(), is_out_of_memory: this.#isOutOfMemory(end) };
+  }
+
+  #childOf(pid: number): ServerChild | undefined {
+    return this.#children.find((each) => each.has(pid))?.get(pid);
+  }
+
+  #noteCheckpointer(): void {
+    const [children = []] = this.#children;
+    const found = [...children].find(([pid, { isService }]) => isService && isCheckpointer(pid));
+    this.#checkpointers = [found?.[0], this.#checkpointers[0]];
+  }
+
+  /**
+   * A client can make some logs report a crash, so the processes must confirm it. After a session's crash, the postmaster ends the
+   * checkpointer too. A few services, such as the logger, are restarted alone.
+   */
+  #confirmed(ends: readonly ProcessEnd[]): readonly Crash[] {
+    const atMs = this.#parts.clock.bootMs();
+    const checkpointer = this.#checkpointers.findLast((pid) => pid !== undefined);
+    const all = [
+      ...this.#unconfirmed,
+      ...ends.map((end) => {
+        const witness = this.#childOf(end.pid)?.isService === true ? end.pid : checkpointer;
+        return { crash: this.#crashOf(end), atMs, witness };
+      }),
+    ];
+    const confirmed = all.filter(({ witness }) => witness === undefined || childOf(witness)?.isService !== true);
+    this.#unconfirmed = all.filter((it) => !confirmed.includes(it) && atMs - it.atMs < RELATED_MS).slice(-CRASHES_MAX);
+    return confirmed.map(({ crash }) => crash);
   }
 
   /** A kill by the guard is no crash. Each exit waits until the HA loop has had time to report one. */

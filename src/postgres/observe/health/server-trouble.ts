@@ -5,6 +5,7 @@ import { OneAtATime } from '../../../system/one-at-a-time.ts';
 import type { Binaries } from '../../access/programs/binaries.ts';
 import type { DirectoryFacts } from '../../disk/protocol.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
+import { forgeablePrefix } from '../../access/logs/forged-lines.ts';
 import { collectorFile, LogTail } from '../../access/logs/log-files.ts';
 import { type LogMessage, messagesIn } from '../../access/logs/log-messages.ts';
 import { relayedMessage } from '../../access/logs/plain-line.ts';
@@ -60,7 +61,7 @@ const TRANSLATED_WAL_ARRIVES = /^(?:restored log file "0"|started streaming WAL)
 /** Classifies a log message that explains why the server does not stream or start. Returns undefined for any other. */
 export function troubleFrom(message: LogMessage, translations = new Translations()): ServerTrouble | undefined {
   const severity = translations.severity(message.severity);
-  if (!SEVERITIES.test(severity) || (message.user !== undefined && severity !== 'PANIC')) return undefined;
+  if (!SEVERITIES.test(severity) || (message.client !== undefined && severity !== 'PANIC')) return undefined;
   const searched = message.text.slice(0, SEARCHED_MAX);
   const kind = kindOf(searched, severity, translations);
   // The number differs with each attempt, which would make the same trouble look new.
@@ -145,9 +146,13 @@ export class TroubleReader {
 
   async #readOn(): Promise<void> {
     const file = await collectorFile(this.#dataDir);
+    const stderr = await this.#stderr.next(this.#stderrPath);
+    const collected = await this.#collected.next(file?.path);
+    if (stderr === '' && collected === '') return;
+    const prefix = await forgeablePrefix(this.#dataDir);
     const messages = [
-      ...messagesIn(await this.#stderr.next(this.#stderrPath), 'stderr'),
-      ...messagesIn(await this.#collected.next(file?.path), file?.format ?? 'stderr'),
+      ...messagesIn(stderr, 'stderr', prefix),
+      ...messagesIn(collected, file?.format ?? 'stderr', prefix),
     ];
     const translations = await this.#translationsFor(messages);
     for (const message of messages) {
