@@ -1,4 +1,5 @@
 // Shows a plan, handles --dry-run and --force, and asks. The result is printed in the same format as the plan.
+import { oneLine } from '../core/basics/one-line.ts';
 import type { Problem } from '../errors/problem.ts';
 import { Refusal } from '../system/refusal.ts';
 import type { Session } from './session.ts';
@@ -41,10 +42,10 @@ export async function confirmPlan(plan: Plan, flags: PlanFlags, terminal: Termin
 /** A JSON document is the only output on stdout, so the lines go to stderr, and only before a question. */
 function show({ lines = [], document, action }: Plan, flags: PlanFlags, isAsked: boolean, terminal: Terminal): void {
   if (document === undefined || flags.json !== true) {
-    for (const line of lines) terminal.out(line);
+    for (const line of lines) terminal.out(oneLine(line));
     if (flags.dryRun === true) endDryRun(terminal, action);
   } else if (flags.dryRun === true) terminal.out(JSON.stringify({ plan: document }));
-  else if (isAsked) for (const line of lines) terminal.talk(line);
+  else if (isAsked) for (const line of lines) terminal.talk(oneLine(line));
 }
 
 async function agrees({ question = 'Apply this plan?', answer, details }: Plan, terminal: Terminal): Promise<boolean> {
@@ -53,7 +54,7 @@ async function agrees({ question = 'Apply this plan?', answer, details }: Plan, 
 
 /** Says what the command would do, and returns its exit code. A command that never asks calls this itself. */
 export function endDryRun(terminal: Terminal, action: string | undefined): number {
-  terminal.out(`Dry run: ${action === undefined ? 'nothing was changed' : `would ${action}`}`);
+  terminal.out(`Dry run: ${action === undefined ? 'nothing was changed' : `would ${oneLine(action)}`}`);
   return 0;
 }
 
@@ -62,5 +63,5 @@ export function print(
   lines: readonly string[],
   document: object,
 ): void {
-  for (const line of flags.json === true ? [JSON.stringify(document)] : lines) session.terminal.out(line);
+  for (const line of flags.json === true ? [JSON.stringify(document)] : lines.map(oneLine)) session.terminal.out(line);
 }

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { apiClient } from '../api/client.ts';
 import { etcdOptionsOf } from '../store/etcd-access.ts';
 import { EtcdStore } from '../store/etcd-store.ts';
@@ -26,5 +27,7 @@ export async function realClient(config: CtlConfig): Promise<Client> {
     callApi: apiClient({ ...config, userAgent: operatorIdentity() }),
     scope: config.scope,
     ownApiUrl: config.apiUrl,
+    serverTls: config.serverTls,
+    apiCaFile: config.isInsecure ? undefined : config.caFile && resolve(config.caFile),
   };
 }

@@ -37,9 +37,15 @@ export interface ErrorDefinition<Name extends string = never> {
   readonly template: ErrorTemplate;
 }
 
+/** These take names from a database, which may contain line breaks. Directly after a colon, a placeholder is a list of lines. */
+const NAMES = /^((name|database|role|table|slot|extension|object)s?|user|owner|newName|oldName)$/;
+
 /** Values are inserted once and not scanned again, so braces in a user's text stay as they are. */
 function fill(text: string, values: Readonly<Record<string, string | number | bigint>> = {}): string {
-  return text.replaceAll(/\{(\w+)\}/g, (placeholder, name: string) => String(values[name] ?? placeholder));
+  return text.replaceAll(/\{(\w+)\}/g, (placeholder, name: string, at: number) => {
+    const value = String(values[name] ?? placeholder);
+    return NAMES.test(name) && text[at - 1] !== ':' ? value.replaceAll('\n', '\\n') : value;
+  });
 }
 
 let replacedHints: Readonly<Record<ErrorCode, string>> = {};

@@ -13,6 +13,15 @@ export function shellCommand(...words: readonly string[]): string {
   return words.map(shellQuote).join(' ');
 }
 
+/** A command line to print. A word with a control character gets the escapes of bash and zsh, so the line stays one line. */
+export function pastedCommand(...words: readonly string[]): string {
+  const octal = (character: string): string =>
+    [...Buffer.from(character)].map((byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');
+  return words
+    .map((word) => (/\p{Cc}/u.test(word) ? `$'${word.replaceAll(/[\p{Cc}'\\]/gu, octal)}'` : shellQuote(word)))
+    .join(' ');
+}
+
 /** Makes the text one word in archive_command or restore_command, where PostgreSQL replaces percent signs. */
 export function commandQuote(text: string): string {
   return shellQuote(text).replaceAll('%', '%%');

@@ -7,6 +7,7 @@ import { Refusal } from '../../system/refusal.ts';
 import { readIfPresent } from '../../system/write-file.ts';
 import type { DcsReader } from '../client.ts';
 import { readExisting } from '../read-cluster.ts';
+import { modeOf, type ServerTls } from '../server-tls.ts';
 import type { Recipe } from './choices.ts';
 import { type Endpoints, ENDPOINTS_FILE, readEndpoints } from './endpoints.ts';
 import { recipeFor, type RecipeRequest } from './recipe.ts';
@@ -19,18 +20,25 @@ const NO_SETUP = 'If setup installed the cluster, run this on one of its nodes. 
 
 /** Throws Refusal if there is no address for the request. */
 export async function clusterRecipe(
-  { cluster, dcs }: { readonly cluster: string; readonly dcs: DcsReader },
-  request: RecipeRequest,
+  {
+    cluster,
+    dcs,
+    serverTls,
+  }: { readonly cluster: string; readonly dcs: DcsReader; readonly serverTls?: ServerTls | undefined },
+  wanted: RecipeRequest,
   path = ENDPOINTS_FILE,
 ): Promise<Recipe> {
   const recorded = await readEndpoints(cluster, path);
-  if (recorded !== undefined) return recipeFor(recorded, request);
+  if (recorded !== undefined) return recipeFor(recorded, wanted);
   // Kornak 0.3 and older wrote the manifest and the CA, but no addresses.
   const manifest = recordFromJson((await readIfPresent(join(dirname(path), 'setup.json'))) ?? '');
   const isInstalled = manifest?.['cluster'] === cluster;
   const caFile = isInstalled ? join(dirname(path), 'tls/ca.crt') : undefined;
   const known: Endpoints = { version: 1, cluster, caFile, nodes: [], users: [] };
-  if (request.localProxy === true || (request.hosts ?? []).length > 0) return recipeFor(known, request);
+  const isDirect = wanted.localProxy !== true && (wanted.hosts ?? []).length === 0;
+  const usesFile = serverTls !== undefined && (wanted.caFile ?? caFile) === undefined;
+  const request = usesFile ? { ...wanted, caFile: serverTls.caFile, sslMode: modeOf(serverTls, isDirect) } : wanted;
+  if (!isDirect) return recipeFor(known, request);
   const recipe = recipeFor({ ...known, nodes: await runningNodes(cluster, dcs) }, request);
   return { ...recipe, warnings: [`${NO_PROXY} ${isInstalled ? OLD_SETUP : NO_SETUP}`, ...recipe.warnings] };
 }

@@ -2,6 +2,7 @@
 import { type HostPort, hostPortText, splitHostPort } from '../../config/values/address.ts';
 import { CONNECT_ERRORS } from '../../errors/ctl/connect.ts';
 import { Refusal } from '../../system/refusal.ts';
+import type { ServerTls } from '../server-tls.ts';
 import type { ConnectionMode } from './choices.ts';
 import type { Endpoints } from './endpoints.ts';
 import { LOCAL_HOST, localProxyOf, type LocalProxyRequest } from './local-proxy.ts';
@@ -13,6 +14,8 @@ export interface TargetRequest extends LocalProxyRequest {
   readonly database?: string | undefined;
   /** The path on the application's machine. */
   readonly caFile?: string | undefined;
+  /** With a CA. The default is verify-full. */
+  readonly sslMode?: ServerTls['mode'];
   /** Proxies or a load balancer to use instead of the cluster's own addresses, each as HOST or HOST:PORT. */
   readonly hosts?: readonly string[] | undefined;
   /** Lists the proxy hosts although there is a virtual IP or a load balancer. */
@@ -26,6 +29,7 @@ export interface Target {
   readonly user: string;
   readonly database: string;
   readonly caFile: string | undefined;
+  readonly sslMode: ServerTls['mode'];
   readonly isPooled: boolean;
   /** Named prepared statements work. */
   readonly prepares: boolean;
@@ -67,6 +71,7 @@ export function targetOf(endpoints: Endpoints, request: TargetRequest): Target {
     ...loginOf(endpoints, request),
     addresses,
     caFile: request.caFile ?? endpoints.caFile,
+    sslMode: request.sslMode ?? 'verify-full',
     isPooled,
     prepares: !isPooled || endpoints.proxy?.poolPrepares === true,
     repeatsSet: isPooled && endpoints.proxy?.poolLearnsSpelling !== true,
@@ -126,8 +131,8 @@ export function entriesOf(options: Options): readonly (readonly [string, string 
 }
 
 /** The libpq options that other drivers understand too. */
-export function commonOptions({ caFile, sessionAttributes }: Target): Options {
-  return { sslmode: caFile && 'verify-full', sslrootcert: caFile, target_session_attrs: sessionAttributes };
+export function commonOptions({ caFile, sslMode, sessionAttributes }: Target): Options {
+  return { sslmode: caFile && sslMode, sslrootcert: caFile, target_session_attrs: sessionAttributes };
 }
 
 /** On Linux, tcp_user_timeout also limits the TCP handshake, so a long connect_timeout does not delay the next host. */

@@ -7,3 +7,8 @@ export function oneLine(text: string): string {
     (character) => ESCAPES[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 }
+
+/** Like `oneLine`, but it keeps line breaks and tabs. The text can then not control a terminal, and JSON keeps its value. */
+export function printable(text: string): string {
+  return text.replaceAll(/[^\n\t]+/g, oneLine);
+}

@@ -15,5 +15,5 @@ export function codeLines({ code, hint }: CodeAndHint): readonly string[] {
 }
 
 export function warningText(warning: Warning): string {
-  return [`Warning: ${warning.message}`, ...codeLines(warning)].join('\n');
+  return [`Warning: ${oneLine(warning.message)}`, ...codeLines(warning)].join('\n');
 }

@@ -4,6 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 import colours from 'picocolors';
 import { decodeText } from '../../config/yaml/decode-text.ts';
+import { oneLine, printable } from '../../core/basics/one-line.ts';
 import { ProgressLine } from '../output/progress-line.ts';
 import { Aborted } from './terminal.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -44,7 +45,7 @@ export class RealTerminal implements Terminal {
 
   out(line: string): void {
     this.#progress.wipe();
-    if (this.#sink === undefined) process.stdout.write(`${line}\n`);
+    if (this.#sink === undefined) process.stdout.write(`${printable(line)}\n`);
     else this.#sink(line);
   }
 
@@ -58,11 +59,11 @@ export class RealTerminal implements Terminal {
 
   talk(line: string): void {
     this.#progress.wipe();
-    process.stderr.write(`${line}\n`);
+    process.stderr.write(`${printable(line.replaceAll('\r\n', '\n'))}\n`);
   }
 
   progress(what: string | undefined, part?: number): void {
-    this.#progress.set(what, part);
+    this.#progress.set(what && oneLine(what), part);
   }
 
   async ask(question: string, fallback?: string): Promise<string> {
@@ -115,7 +116,7 @@ export class RealTerminal implements Terminal {
 
   page(diff: string): Promise<void> {
     return this.#progress.without(() => {
-      if (!this.isOutputTerminal || !paged(diff.split('\n').map(coloured).join('\n'))) this.out(diff);
+      if (!this.isOutputTerminal || !paged(printable(diff).split('\n').map(coloured).join('\n'))) this.out(diff);
     });
   }
 
@@ -152,7 +153,7 @@ export class RealTerminal implements Terminal {
 
   async #line(prompt: string, output = this.#promptOutput(), lines = this.#typed()): Promise<string> {
     const next = await this.#progress.without(() => {
-      output.write(`${prompt}: `);
+      output.write(`${printable(prompt)}: `);
       return lines.next();
     });
     if (next.done !== true) return next.value;

@@ -1,10 +1,11 @@
 // The commands and sentences that fixes share.
-import { shellCommand } from '../../system/shell-quote.ts';
+import { oneLineSql } from '../../core/model/one-line-sql.ts';
+import { pastedCommand, shellCommand } from '../../system/shell-quote.ts';
 import type { Fix } from './condition.ts';
 import type { Snapshot } from './snapshot.ts';
 
 export function ctl(...words: readonly string[]): string {
-  return shellCommand('kornakctl', ...words);
+  return pastedCommand('kornakctl', ...words);
 }
 
 /** On a cluster from setup, the fix goes through the cluster file, because setup overwrites the files on the hosts. */
@@ -70,7 +71,7 @@ export function sqlFix(
   const host = inspected.find(({ name }) => name === member) ?? inspected[0];
   const { username = 'postgres', password_file: file = null } = host?.inspection?.superuser ?? {};
   const place = ['--member', member, ...(database === undefined ? [] : ['--dbname', database])];
-  const query = ctl('query', cluster, ...place, '--username', username, '--command', sql);
+  const query = ctl('query', cluster, ...place, '--username', username, '--command', oneLineSql(sql));
   if (host === undefined || file === null)
     return { fix: `${fix} The command asks for the password of ${username}.`, commands: [`${query} --password`] };
   return {

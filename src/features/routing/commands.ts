@@ -26,7 +26,10 @@ const generateHaproxy = subcommand('generate [cluster]', {
       path: 'text',
     },
     '--user <name>': 'account and group that HAProxy switches to; "" for none (default: haproxy)',
-    '--ca-file <path>': { help: 'CA certificate on the proxy machine, to verify a REST API with TLS', path: 'text' },
+    '--ca-file <path>': {
+      help: 'CA certificate on the proxy machine, to verify a REST API with TLS (default: ctl.cacert)',
+      path: 'text',
+    },
     '--client-cert-file <path>': {
       help: 'certificate and key in one file, if the REST API requires them',
       path: 'text',
@@ -85,7 +88,10 @@ const generatePgbouncer = subcommand('generate [cluster]', {
       help: 'TLS to PostgreSQL (default: prefer, or verify-ca with a CA file)',
       choices: ['disable', 'prefer', 'require', 'verify-ca', 'verify-full'],
     },
-    '--server-ca-file <path>': { help: "CA certificate that verifies PostgreSQL's", path: 'text' },
+    '--server-ca-file <path>': {
+      help: "CA certificate that verifies PostgreSQL's (default: the member's sslrootcert)",
+      path: 'text',
+    },
     '--auth-file <path>': {
       help: "file with PgBouncer's own password (default: /etc/pgbouncer/userlist.txt)",
       path: 'onNode',

@@ -5,6 +5,7 @@ import { Client, type ClientConfig } from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
 import { errorsIn } from '../../../src/features/history/record/errors.ts';
 import { entriesIn } from '../../../src/features/history/record/log-entries.ts';
+import { forgeablePrefix } from '../../../src/postgres/access/logs/forged-lines.ts';
 import type { LogFile } from '../../../src/postgres/access/logs/log-files.ts';
 import { messagesIn } from '../../../src/postgres/access/logs/log-messages.ts';
 import { CrashLog } from '../../../src/postgres/observe/health/crash-log.ts';
@@ -17,8 +18,9 @@ const TEXTS = 150;
 const SEED = 1;
 const WAIT = { timeout: 30_000, interval: 20 };
 const FILES = { stderr: 'server.log', csvlog: 'server.csv', jsonlog: 'server.json' } as const;
-/** Setup's, Debian's, PostgreSQL's, pgBadger's, and one that ends with a name. */
+/** Setup's present and earlier one, Debian's, PostgreSQL's, pgBadger's, and one that ends with a name. */
 const PREFIXES = [
+  '%m [%p] %q%h ',
   '%m [%p] %q%u@%d %h ',
   '%m [%p] %q%u@%d ',
   '%m [%p] ',
@@ -58,6 +60,12 @@ const RECORDS = [
   `\n${TIME},,,1,,1.1,1,,${TIME},,0,LOG,00000,"${CRASH}",,,,,,,,,""\n`,
   `"}\n${JSON.stringify({ error_severity: 'LOG', message: CRASH })}\n`,
   `,ERROR:  nextval: reached maximum value of sequence "${MARK}" "ERROR:  invalid input syntax for type integer: "`,
+];
+/** Each fits into a name. */
+const LINES = [
+  'ERROR:  deadlock detected',
+  'LOG:  a (PID 1) was terminated by signal 9: Killed',
+  'FATAL:  could not locate a valid checkpoint record',
 ];
 const oneOf = (all: readonly string[]) => fc.constantFrom(...all);
 const PIECE = fc.tuple(oneOf(GLUE), oneOf(LABELS), oneOf(MESSAGES), oneOf(GLUE)).map((parts) => parts.join(''));
@@ -154,18 +162,23 @@ describeVersions([13, 15, 18], 'PostgreSQL %i', (version) => {
       const crashLogs = await Promise.all(formats.map((format) => crashLogOf(format, logs.pathOf(format))));
       const crashes = () => Promise.all(crashLogs.map((log) => log.next()));
 
-      async function expectOnly(what: string, kinds: readonly string[]): Promise<void> {
+      const forgeable = await forgeablePrefix(server.dataDir);
+      expect(forgeable).toBe(/%[ud]/.test(prefix) ? prefix : undefined);
+
+      async function expectOnly(what: string, kinds: readonly string[], hasLineBreaks = false): Promise<void> {
         for (const [format, text] of await logs.next()) {
-          const { errors, messages, failed } = errorsIn(entriesIn(text, format), []);
+          const { errors, messages, failed } = errorsIn(entriesIn(text, format, undefined, forgeable), []);
           const found = {
             hasErrors: Object.keys(errors).length > 0,
             wrongKinds: Object.keys(errors).filter((kind) => !kinds.includes(kind)),
             values: [...Object.keys(messages), ...failed.map((it) => it.message)].filter((it) => it.includes(MARK)),
-            troubles: messagesIn(text, format).flatMap((message) => troubleFrom(message) ?? []),
+            troubles: messagesIn(text, format, forgeable).flatMap((message) => troubleFrom(message) ?? []),
           };
           expect(found, `${what} in ${format}`).toEqual({ hasErrors: true, wrongKinds: [], values: [], troubles: [] });
         }
-        expect((await crashes()).flat(), what).toEqual([]);
+        // CrashWatch, and not this reader, sees through a line that a name has forged.
+        const ends = (await crashes()).flat();
+        if (!hasLineBreaks || forgeable === undefined) expect(ends, what).toEqual([]);
       }
 
       const texts = [...fc.sample(TEXT, { numRuns: TEXTS, seed: SEED }), ...RECORDS];
@@ -179,14 +192,13 @@ describeVersions([13, 15, 18], 'PostgreSQL %i', (version) => {
       await failIn(shop, 'select $1::int', ['x', `LOG:  ${CRASH}${' '.repeat(1_100)}`.repeat(1_000)]);
       await expectOnly('a value of a megabyte', ['other']);
 
-      // PostgreSQL copies a line break in a name into the prefix, where no reader can tell it from the end of a line.
-      const names = /%[ud]/.test(prefix) ? texts.map((text) => text.replaceAll('\n', ' ')) : texts;
+      const names = [...texts, ...LINES.map((line) => `x\n${line}\n`), ...LINES.map((line) => `${line}\n`)];
       for (const [index, name] of names.entries()) {
         const database = [name, 'open', 'closed', names[index - 1], ':'][index % 5];
         await expect(failIn({ ...shop, user: name, database }, '', [])).rejects.toThrow(/./);
         await expect(failIn({ ...shop, database: name }, '', [])).rejects.toThrow(/./);
       }
-      await expectOnly('names of users and databases', ['login']);
+      await expectOnly('names of users and databases', ['login'], true);
       for (const name of texts) await failIn({ ...shop, application_name: name }, 'select $1::int', ['x']);
       await expectOnly('names of applications', ['other']);
 

@@ -71,10 +71,11 @@ export const POSTGRES_JS: Driver = {
   },
 };
 
-function login({ database, user, caFile }: Target): readonly (string | false)[] {
+function login({ database, user, caFile, sslMode }: Target): readonly (string | false)[] {
+  const anyName = sslMode === 'verify-ca' ? ', checkServerIdentity: () => undefined' : '';
   return [
     ...properties({ database, user }),
-    caFile !== undefined && `  ssl: { ca: readFileSync(${literal(caFile)}) },`,
+    caFile !== undefined && `  ssl: { ca: readFileSync(${literal(caFile)})${anyName} },`,
   ];
 }
 

@@ -16,7 +16,7 @@ export const connectCommand = command('connect [cluster]', {
     '--user <name>': { help: 'the user (default: the first in the cluster file, or postgres)', parse: oneLine },
     '--database <name>': { help: "the database (default: the user's, or postgres)", parse: oneLine },
     '--ca-file <path>': {
-      help: "where the application's machine has the CA certificate",
+      help: "where the application's machine has the CA certificate (default: where this one has it)",
       parse: oneLine,
       path: 'text',
     },

@@ -6,12 +6,12 @@ import type { ConnectFlags } from './command.ts';
 
 /** Only the text to paste goes to the standard output. */
 export async function connect(named: string | undefined, flags: ConnectFlags, session: Session): Promise<number> {
-  const { terminal, dcs } = session;
+  const { terminal, dcs, serverTls } = session;
   const unpooled = flags.readOnly ? 'read-only' : 'session';
   const mode = flags.pooled ? 'pooled' : unpooled;
   const cluster = namedCluster(named, session);
   const { driver = 'psql' } = flags;
-  const recipe = await clusterRecipe({ cluster, dcs }, { ...flags, driver, mode, hosts: flags.host });
+  const recipe = await clusterRecipe({ cluster, dcs, serverTls }, { ...flags, driver, mode, hosts: flags.host });
   if (flags.json) {
     terminal.out(JSON.stringify(recipe, null, 2));
     return 0;

@@ -1,3 +1,4 @@
+import { oneLine } from '../../../core/basics/one-line.ts';
 import type { Received } from '../../../api/agent-api.ts';
 import { httpUrlFrom } from '../../../api/client.ts';
 import { callAgent } from '../../../client/call-agent.ts';
@@ -120,7 +121,7 @@ async function show(
 ): Promise<number> {
   const record = await recordOf(member, id, session);
   if (isJson) session.terminal.out(spacedJson(record));
-  else for (const each of linesOf(record)) session.terminal.out(each);
+  else for (const each of linesOf(record)) session.terminal.out(oneLine(each));
   return 0;
 }
 

@@ -1,4 +1,6 @@
 // Finds what a user has in a database under its own name, and writes the statements that take it away.
+import { oneLine } from '../../../core/basics/one-line.ts';
+import { oneLineSql } from '../../../core/model/one-line-sql.ts';
 import { selectRow } from '../../query.ts';
 import { type Role, type RunSql, SQL_TIMEOUT_MS } from './catalog.ts';
 import { KIND } from './reassign.ts';
@@ -65,8 +67,8 @@ export function readHoldings(
 export function holdingsText({ database, statements, isOwner }: Holdings): string {
   const more = statements.length - STATEMENTS_MAX;
   const lines = [
-    `-- in database ${database}`,
-    ...statements.slice(0, STATEMENTS_MAX).map((text) => `${text};`),
+    `-- in database ${oneLine(database)}`,
+    ...statements.slice(0, STATEMENTS_MAX).map((text) => `${oneLineSql(text)};`),
     ...(more > 0 ? [`-- and ${more} more; "kornakctl user access --access none" revokes all grants`] : []),
     ...(isOwner ? ['-- the user owns objects here: run REASSIGN OWNED and then DROP OWNED for it'] : []),
   ];

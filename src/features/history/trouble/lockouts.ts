@@ -41,23 +41,23 @@ const NONE: Series = {};
 
 /** The refusals that keep any application from its usual work. */
 export function lockouts(all: Applications, seen: Observation): Series {
-  // A refusal without a user can match several applications, and counts once.
+  // A refusal that lacks a name can match several applications, and counts once.
   const found = new Map(
     all.list.flatMap((it) =>
       Object.entries(lockoutOf(it, all, seen)).map(([refusal, count]) => [
         refusal,
-        { [withUser(refusal, it.key)]: count },
+        { [withNames(refusal, it.key)]: count },
       ]),
     ),
   );
   return added([...found.values()]);
 }
 
-/** When PostgreSQL refuses a database, its message has no user, and setup's log_line_prefix has none either. */
-function withUser(refusal: string, applicationKey: string): string {
+/** PostgreSQL's message often has only the user or only the database, and setup's log_line_prefix has neither. */
+function withNames(refusal: string, applicationKey: string): string {
   const login = parseRefusal(refusal);
-  const [user = ''] = detailParts(applicationKey);
-  return login.user === '' && login.pooler === '' ? refusalKey({ ...login, user }) : refusal;
+  const [user = '', database = ''] = detailParts(applicationKey);
+  return login.pooler === '' ? refusalKey({ ...login, user, database }) : refusal;
 }
 
 export function lockoutOf(application: Application, all: Applications, seen: Observation): Series {

@@ -1,4 +1,5 @@
 // Plain indexes and the contents of materialized views can be computed again, so a load is kept without them.
+import { oneLineSql } from '../../../core/model/one-line-sql.ts';
 import { DUMP_ERRORS } from '../../../errors/features/dump.ts';
 import { Refusal } from '../../../system/refusal.ts';
 
@@ -14,7 +15,10 @@ export interface Unfinished {
 export function assertFinished(outcome: string, unfinished: readonly Unfinished[], notes: readonly string[]): void {
   if (unfinished.length === 0) return;
   const lines = [
-    ...unfinished.flatMap(({ name, reason, sql }) => [`-- ${name}: ${reason}`.replaceAll(/\s+/g, ' '), sql]),
+    ...unfinished.flatMap(({ name, reason, sql }) => [
+      `-- ${name}: ${reason}`.replaceAll(/\s+/g, ' '),
+      oneLineSql(sql),
+    ]),
     ...notes.map((note) => `-- Note: ${note}`.replaceAll(/\s+/g, ' ')),
   ];
   throw new Refusal(DUMP_ERRORS.incomplete({ outcome, objects: lines.map((line) => `\n    ${line}`).join('') }));

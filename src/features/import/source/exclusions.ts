@@ -1,4 +1,5 @@
 // Finds the objects that --exclude-object names, what goes with them, and what cannot be created without the things left out.
+import { oneLine } from '../../../core/basics/one-line.ts';
 import type { Query } from '../../feature.ts';
 import { selectRows } from '../../query.ts';
 import { SCHEMAS } from './signature.ts';
@@ -125,5 +126,5 @@ export async function excludableFor(source: Query, ids: readonly string[]): Prom
 
 /** One line for each object. */
 export function obstaclesText(obstacles: readonly Obstacle[]): string {
-  return obstacles.map(({ name, reason }) => `\n    ${name}: ${reason}`).join('');
+  return obstacles.map(({ name, reason }) => `\n    ${oneLine(`${name}: ${reason}`)}`).join('');
 }

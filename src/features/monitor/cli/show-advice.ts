@@ -1,4 +1,5 @@
 import { callFeature } from '../../../client/feature-client.ts';
+import { oneLineSql } from '../../../core/model/one-line-sql.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { type Advice, TABLES_API } from '../../tables/api.ts';
 import { showView } from './show-stats.ts';
@@ -17,7 +18,7 @@ function adviceLines({ members, rows, notes }: Advice): readonly string[] {
       `Database ${database}: ${summary}`,
       ...evidence.map((line) => `  - ${line}`),
       `  ${fix}`,
-      ...(sql === null ? [] : [`    ${sql};`]),
+      ...(sql === null ? [] : [`    ${oneLineSql(sql)};`]),
       '',
     ]),
     ...notes,

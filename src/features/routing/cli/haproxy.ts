@@ -22,8 +22,17 @@ export async function generateHaproxy(
   if (members.length === 0) throw new Refusal(ROUTING_ERRORS.noMembers({ cluster: scope }));
   const hasSeveralSites = new Set(view.members.map(({ data }) => data.site)).size > 1;
   const pauseToleranceMs = view.config.value?.pauseToleranceMs;
+  const caFile = flags.caFile ?? session.apiCaFile;
   terminal.out(
-    haproxyConfig({ ...flags, scope, members, hasSeveralSites, pauseToleranceMs, maxLagBytes: flags.maxLag }).trimEnd(),
+    haproxyConfig({
+      ...flags,
+      caFile,
+      scope,
+      members,
+      hasSeveralSites,
+      pauseToleranceMs,
+      maxLagBytes: flags.maxLag,
+    }).trimEnd(),
   );
   const known = new Set([...view.members.map(({ name }) => name), ...Object.keys(view.failsafe.value ?? {})]);
   for (const name of [...known].filter((it) => !members.some((member) => member.name === it)))
@@ -31,7 +40,11 @@ export async function generateHaproxy(
   if (flags.site !== undefined && !view.members.some(({ data }) => data.site === flags.site))
     terminal.talk(`Warning: no member is in site ${oneLine(flags.site)}, so reads go to all replicas`);
   if (flags.caFile === undefined && members.some(({ api }) => api.isTls))
-    terminal.talk("Warning: the checks do not verify the members' certificates; add --ca-file");
+    terminal.talk(
+      caFile === undefined
+        ? "Warning: the checks do not verify the members' certificates; add --ca-file"
+        : `Note: the proxy machine needs a copy of ${caFile} at that path; --ca-file names another`,
+    );
   return 0;
 }
 

@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
+import { modeOf } from '../../../client/server-tls.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
@@ -33,7 +34,15 @@ export async function generatePgbouncer(
   const databasesFile = flags.databasesFile === undefined ? undefined : resolve(flags.databasesFile);
   const version = flags.pgbouncerVersion ?? (await installedVersion());
   const authQuery = flags.createAuth === true ? AUTH_QUERY : undefined;
-  const options = { ...optionsOf(flags), scope, version, authFile, authQuery, databasesFile };
+  const options = {
+    ...optionsOf(flags),
+    ...serverTlsOptions(flags, session),
+    scope,
+    version,
+    authFile,
+    authQuery,
+    databasesFile,
+  };
   const { view } = await readExisting(scope, session);
   // Invalid options are refused before anything is changed.
   const config = pgbouncerConfig({ ...options, pauseToleranceMs: view.config.value?.pauseToleranceMs });
@@ -80,7 +89,19 @@ function optionsOf(flags: PgbouncerFlags): Omit<PgbouncerOptions, 'scope'> {
     ...flags,
     upstream: { host: flags.haproxyHost ?? host, port: flags.haproxyPort ?? port },
     clientTls: certFile === undefined || keyFile === undefined ? undefined : { certFile, keyFile },
-    serverSslMode: flags.serverSslmode,
+  };
+}
+
+/** The member's file decides, unless the flags do. */
+function serverTlsOptions(
+  { serverCaFile, serverSslmode: serverSslMode, databasesFile }: PgbouncerFlags,
+  { serverTls }: Session,
+): Pick<PgbouncerOptions, 'serverCaFile' | 'serverSslMode'> {
+  if (serverTls === undefined || serverCaFile !== undefined || serverSslMode?.startsWith('verify') === false)
+    return { serverCaFile, serverSslMode };
+  return {
+    serverCaFile: serverTls.caFile,
+    serverSslMode: serverSslMode ?? modeOf(serverTls, databasesFile !== undefined),
   };
 }
 
