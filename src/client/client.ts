@@ -7,6 +7,7 @@ import type { OperationRecord } from '../core/operations/record.ts';
 import type { Operations } from './record/operations.ts';
 import type { SwitchWrite } from '../core/cluster-switch/steps.ts';
 import type { SlotRecord } from '../core/model/slot-record.ts';
+import type { ServerTls } from './server-tls.ts';
 
 export interface ClusterReading {
   readonly view: ClusterView;
@@ -72,6 +73,10 @@ export interface Client {
   readonly scope: string | undefined;
   /** The REST API of the member whose configuration was given with -c. */
   readonly ownApiUrl: string | undefined;
+  /** How that member verifies PostgreSQL. */
+  readonly serverTls?: ServerTls | undefined;
+  /** The CA with which `callApi` verifies the members. */
+  readonly apiCaFile?: string | undefined;
 }
 
 /** How a call that waits reports its progress and measures time. kornakctl passes its terminal. */

@@ -19,6 +19,7 @@ import type { SettingMap } from '../core/settings/read-settings.ts';
 import { Refusal } from '../system/refusal.ts';
 import { dcsFromUrl } from './dcs-url.ts';
 import { loginDerivedFrom, withRolePasswords } from './role-passwords.ts';
+import { type ServerTls, serverTlsOf } from './server-tls.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 import { chooseHintsFor } from '../system/setup-host.ts';
 
@@ -28,6 +29,7 @@ export interface CtlConfig extends CtlAccess {
   readonly etcd: EtcdConfig;
   /** The REST API address in the file, if it is a member's file. */
   readonly apiUrl: string | undefined;
+  readonly serverTls?: ServerTls | undefined;
 }
 
 export interface CtlOptions {
@@ -65,6 +67,7 @@ export function decodeCtlConfig(report: Report, options: CtlOptions, warn: (line
     scope,
     namespace: dcs?.namespace ?? textOf(document.map, 'namespace') ?? 'service',
     etcd,
+    serverTls: serverTlsOf(document),
     apiUrl: ownApiUrl(mapAt(document, ['restapi'])),
     isInsecure: options.isInsecure || access.isInsecure,
   };

@@ -29,7 +29,7 @@ const INIT = {
   '--public-ports <ports>': { ...answer("other programs' TCP ports that stay public, or none"), parse: collect },
   '--no-firewall': answer('leave the firewall off', 'admins', 'publicPorts'),
   '--backup <repository>': answer('a shared directory, a URL, none, or TYPE[,KEY=VALUE]... for s3, azure, gcs or sftp'),
-  '--alert <channel>': answer('none, or TYPE[,KEY=VALUE]... for slack, telegram, smtp or webhook'),
+  '--alert <channel>': answer('none, or TYPE[,KEY=VALUE]... for slack, telegram, smtp, pagerduty or webhook'),
   '--maintenance-window <start>': answer('when the nodes update themselves, such as "Wed 05:00 UTC", or off'),
   '--pause-tolerance <time>': answer('how long a machine may pause without a failover, such as 5s (default: 0)'),
   '--move-in <source>': answer('the database that you will import: its URL without the password, its version, or none'),

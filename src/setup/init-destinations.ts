@@ -62,6 +62,10 @@ const CHANNELS: Types = {
     username: { question: 'User name, if the server needs a login', fallback: '' },
     password: { question: 'Password', secret: 'line', appliesTo: (values) => 'username' in values },
   },
+  pagerduty: {
+    url: { question: 'URL of the Events API, if it is not that of the US region', fallback: '' },
+    routing_key: { question: 'Integration key of the service (Events API v2)', secret: 'line' },
+  },
   webhook: { url: { question: 'URL', secret: 'line' } },
 };
 
@@ -76,7 +80,7 @@ export async function backup(interview: Interview): Promise<JsonRecord> {
 }
 
 export async function alerts(interview: Interview): Promise<JsonRecord> {
-  const choices = 'one of the words slack, telegram, smtp, webhook, none';
+  const choices = 'one of the words slack, telegram, smtp, pagerduty, webhook, none';
   const answer = interview.flags.alert ?? (await interview.ask(`Alert channel (${choices})`));
   const channel = await typed(answer, CHANNELS, choices, interview);
   return channel === undefined ? {} : { alerts: { channels: [channel] } };

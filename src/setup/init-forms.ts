@@ -28,6 +28,8 @@ const FORMS: Readonly<Record<string, Form>> = {
   'webhook.url': hookUrl,
   'telegram.chat_id': matching(/^(-?\d+|@\w+)$/, 'the chat ID is a number such as -100123, or @NAME for a channel'),
   'telegram.token': botToken,
+  'pagerduty.url': hookUrl,
+  'pagerduty.routing_key': routingKey,
   'smtp.port': matching(/^(?!(110|143|99[35])$)\d+$/, 'the port must be one for sending mail, such as 587 or 465'),
 };
 
@@ -135,6 +137,17 @@ function slackUrl(answer: string): string {
     'an incoming webhook looks like https://hooks.slack.com/services/T…/B…/…',
   );
   return url;
+}
+
+/** People confuse it with a key for the REST API. A compatible service may have any form. */
+function routingKey(answer: string, { url }: JsonRecord): string {
+  const key = token(answer);
+  const isPagerDuty = typeof url !== 'string' || url.includes('.pagerduty.com/');
+  refuseIf(
+    isPagerDuty && !/^[a-z\d]{32}$/i.test(key),
+    "an integration key has 32 letters and digits, and is on the service's Integrations tab",
+  );
+  return key;
 }
 
 /** The API's URLs have "bot" before the token. */

@@ -53,6 +53,13 @@ const botToken = kind({ types: ['text'], isSecret: true }, (value) => {
   return new Redacted(token);
 });
 
+/** PagerDuty's own have 32 characters. Compatible services use other lengths. */
+const routingKey = kind({ types: ['text'], isSecret: true }, (value) => {
+  const key = parseAnyText(value).trim();
+  if (!/^[!-~]{1,255}$/.test(key)) throw new InvalidValue('must be the integration key of a service, without spaces');
+  return new Redacted(key);
+});
+
 const chatId = kind({ types: ['text', 'integer'] }, (value) =>
   Number.isSafeInteger(value) ? String(value) : parseText(value),
 );
@@ -112,6 +119,25 @@ const TYPES = {
     isRequired: true,
     example: '{host: mail.example.com, from: kornak@example.com, to: dba@example.com}',
     description: 'Mail.',
+  }),
+  pagerduty: plainSection({
+    routingKey: routingKey({
+      key: 'routing_key',
+      aliases: ['integration_key'],
+      isRequired: true,
+      description: 'The integration key of a service.',
+    }),
+    url: secretUrl({
+      key: 'url',
+      default: 'https://events.pagerduty.com/v2/enqueue',
+      description: 'The address of the Events API v2.',
+    }),
+    caFile,
+  })({
+    key: 'pagerduty',
+    isRequired: true,
+    example: '{routing_key: "0123456789abcdef0123456789abcdef"}',
+    description: 'PagerDuty.',
   }),
   command: command({
     key: 'command',
@@ -179,7 +205,9 @@ function decodeChannel(
   const position = earlier.filter((channel) => channel.type === type).length + 1;
   const name = common.name ?? (position === 1 ? type : `${type}-${position}`);
   if (earlier.some((channel) => channel.name === name)) throw new InvalidValue(`has two channels named ${name}`);
-  return { ...common, name, type, target } as ChannelSettings;
+  // Only what cannot wait until the morning wakes someone.
+  const minSeverity = type === 'pagerduty' && (item['min_severity'] ?? null) === null ? 'critical' : common.minSeverity;
+  return { ...common, minSeverity, name, type, target } as ChannelSettings;
 }
 
 export const channelList = kind({ types: ['list'], isSecret: true }, (value, place): readonly ChannelSettings[] => {

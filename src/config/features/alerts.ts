@@ -29,7 +29,8 @@ export const ALERTS_SETTINGS = plainSection({
     default: [],
     fromEtcd: 'never',
     example: '[{webhook: {url: "https://example.com/hook"}}]',
-    description: 'Where notifications go. Each item has one of `webhook`, `slack`, `telegram`, `smtp` and `command`.',
+    description:
+      'Where notifications go. Each item has one of `webhook`, `slack`, `telegram`, `smtp`, `pagerduty` and `command`.',
   }),
   heartbeatUrl: secretUrl({
     key: 'heartbeat_url',

@@ -6,6 +6,11 @@ export const PROBE_ERRORS = {
     message: 'the client probe is off on {member}',
     hint: 'run "kornakctl setup apply" if setup made this cluster, and otherwise "kornakctl edit-config --set kornak.probe.enabled=true"',
   }),
+  starved: defineError({
+    code: 'KN0583',
+    message: 'the probe could not read its CA file in time, so it tried no connection',
+    hint: 'check the load and the disk of the member that runs the probe',
+  }),
   notReady: defineError({
     code: 'KN0591',
     message: 'the probe cannot use its role or its database kornak_probe: {detail}',

@@ -17,7 +17,7 @@ import { withHold } from './holds.ts';
 import type { LedgerFile } from './ledger/ledger-file.ts';
 import { type Ledger, mergeLedgers, pruned } from './ledger/ledger.ts';
 import { isMachineSilenced, withQueued } from './ledger/queue.ts';
-import { withoutFormerNames, withRemembered, withView } from './ledger/roster.ts';
+import { withoutFormerNames, withRemembered, withSlotOwners, withView } from './ledger/roster.ts';
 import { type Change, isContradicted, isDue, isOutage, pendingChanges, withChange } from './ledger/transitions.ts';
 import { currentView, type Observation, Observer } from './observer.ts';
 import { Peers } from './peers.ts';
@@ -185,7 +185,7 @@ export class Alerting {
     this.#store(
       view === undefined
         ? withRemembered(this.ledger, remembered)
-        : withoutFormerNames(withView(this.ledger, view), view, this.wallMs),
+        : withoutFormerNames(withSlotOwners(withView(this.ledger, view), view, remembered), view, this.wallMs),
     );
     this.#observation = await this.#observer.observe(this.ledger);
     const isChanging = this.#dueChanges(startMs).length > 0;

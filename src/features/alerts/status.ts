@@ -74,7 +74,7 @@ export interface SilenceRequest {
 
 export const CHANNEL_STATUS = ATTEMPT_HISTORY.extend({
   name: z.string(),
-  type: z.enum(['webhook', 'slack', 'telegram', 'smtp', 'command']),
+  type: z.enum(['webhook', 'slack', 'telegram', 'smtp', 'pagerduty', 'command']),
   /** The receiver's host or the program's name, without secrets. */
   target: z.string(),
   /** Notifications that wait for delivery. */

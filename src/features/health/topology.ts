@@ -72,7 +72,13 @@ function derive(snapshot: Snapshot): Topology {
   return {
     leader: leader?.name,
     members,
-    missing: view === undefined ? [] : missingMembers(view, roster),
+    missing:
+      view === undefined
+        ? []
+        : missingMembers(view, roster, [
+            ...snapshot.members.map(({ name }) => name),
+            ...Object.keys(snapshot.apiUrls ?? {}),
+          ]),
     synchronousCount: view && leader && synchronousCount(leader, members, view),
   };
 }
@@ -133,15 +139,22 @@ export function bytesBetween(from: Lsn | undefined, to: Lsn | undefined): number
 export function missingMembers(
   { members, status, sync, term, failsafe }: ClusterView,
   roster: Roster,
+  otherNames: readonly string[] = [],
 ): readonly string[] {
   const absent = roster.filter(({ name }) => !members.some((member) => slotNameOf(member.name) === slotNameOf(name)));
   const knownSlots = new Set([...members, ...roster].map(({ name }) => slotNameOf(name)));
-  const names = [...sync.value.voters, sync.value.leader, term.value?.name, ...Object.keys(failsafe.value ?? {})];
+  const names = [
+    ...sync.value.voters,
+    sync.value.leader,
+    term.value?.name,
+    ...Object.keys(failsafe.value ?? {}),
+    ...otherNames,
+  ];
   return [
     ...absent.filter(({ isForgotten }) => !isForgotten).map(({ name }) => name),
     ...status.retainSlots
       .filter((slot) => !knownSlots.has(slot))
-      .map((slot) => names.find((name) => name !== undefined && slotNameOf(name) === slot) ?? slot),
+      .map((slot) => names.find((name) => name !== undefined && name !== slot && slotNameOf(name) === slot) ?? slot),
   ];
 }
 

@@ -3,6 +3,7 @@ import { PROBE_NAME } from '../../config/features/probe.ts';
 import { oneLine } from '../../core/basics/one-line.ts';
 import { PROBE_ERRORS } from '../../errors/features/probe.ts';
 import type { Problem } from '../../errors/problem.ts';
+import { TLS_FILES_LATE } from '../../postgres/access/base/sql-failure.ts';
 import type { Endpoint } from './endpoints.ts';
 import { type AttemptError, CODES } from './session.ts';
 import { isSharedAddress, LOAD_BALANCER, type ProbeFailure, VIRTUAL_IP } from './status.ts';
@@ -39,6 +40,7 @@ function balancerFailure({ kind }: Endpoint, error: AttemptError, all: readonly 
 }
 
 export function commitFailure(error: AttemptError): ProbeFailure {
+  if (error.detail === TLS_FILES_LATE) return failure('probe', PROBE_ERRORS.starved());
   if (error.code === CODES.unconfirmed) return failure('standby', PROBE_ERRORS.commitWaits(error));
   if (OWN_OBJECTS.has(error.code ?? '')) return failure('probe', PROBE_ERRORS.notReady(error));
   return failure('postgresql', PROBE_ERRORS.commitFailed(error));
@@ -46,6 +48,7 @@ export function commitFailure(error: AttemptError): ProbeFailure {
 
 /** Undefined if the error does not show where it arose. */
 function evidentFailure({ kind, host }: Endpoint, { code = '', detail }: AttemptError): ProbeFailure | undefined {
+  if (detail === TLS_FILES_LATE) return failure('probe', PROBE_ERRORS.starved());
   if (code === CODES.readOnly) return failure('postgresql', PROBE_ERRORS.readOnly());
   if (NO_ROUTE.has(code))
     return failure(host === VIRTUAL_IP ? 'virtual_ip' : 'network', PROBE_ERRORS.unreachable({ host, detail }));

@@ -89,7 +89,7 @@ nodes:
 #  second: # has its own schedule, retention and passphrase
 #    repository: { path: /mnt/backups } # or s3, azure, gcs, sftp
 
-# The other channels are telegram, smtp, webhook and command.
+# The other channels are pagerduty, telegram, smtp, webhook and command.
 #alerts:
 #  channels:
 #    - slack: { url: { secret: slack-url } }

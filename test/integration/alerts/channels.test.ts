@@ -119,9 +119,9 @@ describe('HTTP channels', () => {
   });
 
   test.each([
-    ['600', 600_000],
-    ['86400', 3_600_000],
-    ['Mon, 01 Jan 2001 00:02:00 GMT', 120_000],
+    ['20', 20_000],
+    ['1500', 60_000],
+    ['Mon, 01 Jan 2001 00:00:40 GMT', 40_000],
     ['Sun, 31 Dec 2000 00:00:00 GMT', undefined],
     ['0', undefined],
     ['soon', undefined],
@@ -224,6 +224,19 @@ describe('SMTP', () => {
     const smtp = await closing(startSmtpReceiver());
     const result = await send({ smtp: { ...smtpSettings(smtp), to: ['nobody@example.com', 'dba@example.com'] } });
     expect(result).toEqual({ isDelivered: true, error: 'nobody@example.com was refused: 550 No such user' });
+  });
+
+  test('if one recipient is deferred, the next attempt counts as a copy for the others', async () => {
+    const deferred = Object.assign(new Error('Try later'), { responseCode: 450 });
+    const onRcptTo = ({ address }: { address: string }, _: unknown, done: (error: Error | null) => void): void =>
+      done(address.startsWith('full@') ? deferred : null);
+    const smtp = await closing(startSmtpReceiver({ onRcptTo }));
+    const sendTo = (...to: string[]) => send({ smtp: { ...smtpSettings(smtp), to } });
+    expect(await sendTo('full@example.com', 'dba@example.com')).toMatchObject({
+      isDelivered: false,
+      mayHaveArrived: true,
+    });
+    expect(await sendTo('full@example.com')).not.toHaveProperty('mayHaveArrived', true);
   });
 
   test.each(['starttls', 'implicit'])('tls: %s verifies the certificate', async (tls) => {

@@ -1,15 +1,21 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { ownCluster, startMembers } from '../../support/cluster-fixtures.ts';
 import { until } from '../../support/kornak-cluster.ts';
+import { ROUTING_KEY, startPagerDuty } from '../../support/pagerduty.ts';
 import { smtpSettings, startHttpReceiver, startSmtpReceiver } from '../../support/receivers.ts';
 
 test('"no primary" is sent without etcd, and another member resolves it after the sender has died', async () => {
-  const [http, smtp] = await Promise.all([startHttpReceiver(), startSmtpReceiver()]);
+  const [http, smtp, pagerDuty] = await Promise.all([startHttpReceiver(), startSmtpReceiver(), startPagerDuty()]);
   onTestFinished(() => {
     http.close();
     smtp.close();
+    pagerDuty.receiver.close();
   });
-  const channels = [{ webhook: { url: `${http.url}/hook` } }, { smtp: smtpSettings(smtp) }];
+  const channels = [
+    { webhook: { url: `${http.url}/hook` } },
+    { smtp: smtpSettings(smtp) },
+    { pagerduty: { url: pagerDuty.url, routing_key: ROUTING_KEY } },
+  ];
   const cluster = await ownCluster({
     dcs: { kornak: { leader_ttl: 10 } },
     // The disk of the test machine may be nearly full.
@@ -31,6 +37,7 @@ test('"no primary" is sent without etcd, and another member resolves it after th
   expect(firing.summary).toContain('etcd is unreachable');
   const alarm = await until('the mail arrives', () => mail(`${firing.id}.firing`));
   expect(alarm.headers['subject']).toContain('[CRITICAL] demo: no primary');
+  await until('PagerDuty has an incident', () => pagerDuty.incidents[0]);
   const critical = await replica.ctl('check');
   expect(critical.stdout).toMatch(/^CRITICAL - demo: no_primary: .*\n$/);
   expect(critical.code).toBe(2);
@@ -43,4 +50,6 @@ test('"no primary" is sent without etcd, and another member resolves it after th
   expect(resolved.sent_by).not.toBe(firing.sent_by);
   expect(await cluster.findPrimary()).toBeDefined();
   expect(new Set(outage('firing').map(({ id }) => id))).toEqual(new Set([firing.id]));
+  await until('PagerDuty has no open incident', () => pagerDuty.incidents.every(({ isOpen }) => !isOpen));
+  expect(pagerDuty.incidents.map(({ key }) => key)).toEqual([`kornak-${firing.id}`]);
 });

@@ -81,6 +81,25 @@ describeVersions(SUPPORTED_VERSIONS, 'the files of PostgreSQL %i', (version) => 
   }, 240_000);
 });
 
+test('a TLS key is named exactly if its owner or mode stops the next start', async () => {
+  const { server, pathOf, mistakes } = await serverWithBaseFile(15);
+  const certificates = makeCertificates();
+  onTestFinished(() => certificates.remove());
+  await runChecked(['install', '-opostgres', '-m600', certificates.serverCert, pathOf('own.crt')]);
+  const original = readFileSync(pathOf(BASE), 'utf8');
+  for (const key of ['postgres 600', 'postgres 640', 'root 640', 'root 644', 'root 600', 'nobody 640']) {
+    const [owner, mode] = key.split(' ');
+    await runChecked(['install', `-o${owner}`, '-gpostgres', `-m${mode}`, certificates.serverKey, pathOf('own.key')]);
+    writeFileSync(pathOf(BASE), `${original}${WITH_TLS}\n`);
+    const files = (await mistakes()).map(({ file }) => file);
+    await server.run('pg_ctl', 'stop', '-mi', '-D', server.dataDir);
+    const starts = await server.pgCtl('start').then(Boolean, () => false);
+    expect(files, key).toEqual(starts ? [] : [pathOf('own.key')]);
+    writeFileSync(pathOf(BASE), original);
+    if (!starts) await server.pgCtl('start');
+  }
+}, 120_000);
+
 test('a mistake is remembered while the server is down, and forgotten when it is corrected', async () => {
   const { server, member, pathOf } = await serverWithBaseFile(15);
   const original = readFileSync(pathOf(BASE), 'utf8');

@@ -11,7 +11,7 @@ const DAY_MS = 86_400_000;
 const QUEUED = { c: STAGE.queued };
 const FAILURE: Attempt = { isDelivered: false, error: 'HTTP 500' };
 
-function setUp(incidents: readonly Incident[], position = 0, type: 'webhook' | 'smtp' = 'webhook') {
+function setUp(incidents: readonly Incident[], position = 0, type: 'webhook' | 'smtp' | 'pagerduty' = 'webhook') {
   const world = {
     nowMs: 0,
     ledger: ledger({ incidents }),
@@ -269,4 +269,13 @@ describe('a channel that refuses', () => {
     expect(areAllChannelsFailing([{ channels: [] }, { channels: ['c'] }, failing])).toBe(true);
     expect(areAllChannelsFailing([{ channels: ['d'] }, failing])).toBe(false);
   });
+});
+
+test("a member resolves its trigger at PagerDuty, which may have arrived after another member's resolve", async () => {
+  const { world, outbox, run } = setUp([incident({ id: 'a', stages: QUEUED })], 0, 'pagerduty');
+  await run(1);
+  world.ledger = ledger({ incidents: [incident({ id: 'a', resolvedMs: 1, stages: { c: STAGE.resolvedSent } })] });
+  await run(60);
+  expect(world.attempts).toEqual(['0 a firing', '1 a resolved']);
+  expect(outbox.status()).toMatchObject({ queued: 0, dropped: 0 });
 });

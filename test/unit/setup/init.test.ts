@@ -229,6 +229,7 @@ test.each([
   ['s3,bucket=b,endpoint=s3.example.com,region=r,key_type=auto', 'telegram,chat_id=-100', ['telegram-token']],
   ['azure,account=a,container=c', 'smtp,host=mail,from=a@example.com,to=b@example.com', ['azure-key']],
   ['sftp,host=vault,user=u,path=/srv/b', 'none', ['sftp-key']],
+  ['none', 'pagerduty', ['pagerduty-routing-key']],
 ])('without a terminal, %s and %s name their missing secrets', async (backup, alert, names) => {
   const { terminal } = await init({ ...SHOP, backup, alert });
   expect(terminal.text.match(/(?<=shop\.secrets\/).*/g)).toEqual(names);

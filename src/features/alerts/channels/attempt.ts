@@ -9,6 +9,8 @@ interface RetryAdvice {
   readonly mayHaveArrived?: boolean | undefined;
   /** The wait that the receiver has asked for. */
   readonly retryAfterMs?: number | undefined;
+  /** Of an HTTP response. */
+  readonly status?: number;
 }
 
 export interface Attempt extends RetryAdvice {

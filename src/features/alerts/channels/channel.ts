@@ -1,4 +1,4 @@
-// The five kinds of channel behind one interface.
+// The kinds of channel behind one interface.
 import { basename } from 'node:path';
 import type { ChannelSettings, ChannelTarget } from '../../../config/features/alert-channels.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -8,6 +8,7 @@ import { shortHash } from '../ledger/transitions.ts';
 import { type Attempt, attempt, type AttemptControl } from './attempt.ts';
 import { type HttpRequest, secretsInUrl, sendHttp } from './http.ts';
 import { type Notification, payloadOf, subjectOf, textOf } from './notification.ts';
+import { pagerDutyEvent, sendToPagerDuty } from './pagerduty.ts';
 import { sendMail } from './smtp.ts';
 import { accountForNamedPrograms } from '../../../system/named-programs.ts';
 
@@ -31,25 +32,28 @@ interface Transport {
 export function channelOf(settings: ChannelSettings, clock: Clock): Channel {
   const { name, type, minSeverity, timeoutMs } = settings;
   const { destination, target, secrets, send } = transportOf(settings, clock);
+  const sendOnce = (notification: Notification, limitMs = timeoutMs): Promise<Attempt> =>
+    attempt((control) => send(notification, control), limitMs, secrets);
   return {
     name,
     type,
     minSeverity,
     target,
     id: shortHash([type, ...destination]),
-    send: (notification) => attempt((control) => send(notification, control), timeoutMs, secrets),
+    send: (notification) => (type === 'pagerduty' ? sendToPagerDuty(notification, sendOnce) : sendOnce(notification)),
   };
 }
 
 /** People get the alerts of an incident together. A program gets each one. */
 export function isForPeople({ type }: Channel): boolean {
-  return type !== 'webhook' && type !== 'command';
+  return type === 'slack' || type === 'telegram' || type === 'smtp';
 }
 
 function transportOf({ type, target, timeoutMs }: ChannelSettings, clock: Clock): Transport {
   if (type === 'webhook') return webhook(target);
   if (type === 'slack') return slack(target);
   if (type === 'telegram') return telegram(target);
+  if (type === 'pagerduty') return pagerDuty(target);
   return type === 'smtp' ? smtp(target) : command(target, timeoutMs, clock);
 }
 
@@ -93,6 +97,12 @@ function telegram({ apiUrl, token, chatId, caFile }: ChannelTarget<'telegram'>):
     caFile,
   }));
   return { ...transport, destination: [url, chatId], secrets: [token.reveal(), ...secretsInUrl(apiUrl.reveal())] };
+}
+
+function pagerDuty({ url, routingKey, caFile }: ChannelTarget<'pagerduty'>): Transport {
+  const key = routingKey.reveal();
+  const transport = http(url.reveal(), (notification) => ({ body: pagerDutyEvent(notification, key), caFile }));
+  return { ...transport, destination: [...transport.destination, key], secrets: [key, ...transport.secrets] };
 }
 
 function smtp(target: ChannelTarget<'smtp'>): Transport {

@@ -1,4 +1,4 @@
-// Requests to webhooks, Slack, Telegram and the heartbeat URL.
+// Requests to webhooks, Slack, Telegram, PagerDuty and the heartbeat URL.
 import { readFile } from 'node:fs/promises';
 import { Agent as HttpAgent, request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
@@ -17,7 +17,8 @@ export interface HttpRequest {
 }
 
 const RESPONSE_LENGTH_MAX = 4_096;
-const RETRY_AFTER_MS_MAX = 3_600_000;
+/** The wait holds critical alerts too, and some services give it in milliseconds. */
+const RETRY_AFTER_MS_MAX = 60_000;
 
 /** Parsing the system's certificates takes tens of milliseconds. */
 let systemContext: SecureContext | undefined;
@@ -69,7 +70,7 @@ async function requireSuccess(response: IncomingMessage): Promise<void> {
   const wait = retryAfterMs === undefined ? '' : ` (retry after ${Math.ceil(retryAfterMs / 1000)} s)`;
   const detail = isRedirect ? 'redirects are not followed' : await beginningOf(response);
   const message = `HTTP ${statusCode}${wait}${detail === '' ? '' : `: ${detail}`}`;
-  throw new DeliveryError(message, { mayHaveArrived: isRedirect, retryAfterMs });
+  throw new DeliveryError(message, { mayHaveArrived: isRedirect, retryAfterMs, status: statusCode });
 }
 
 /** The header has a number of seconds, or a time on the receiver's clock. */

@@ -93,6 +93,8 @@ export class Outbox {
   channel: Channel;
   readonly #parts: OutboxParts;
   readonly #entries = new Map<string, Entry>();
+  /** The alerts for which this member may have opened an incident at PagerDuty, and has not resolved it. */
+  readonly #triggered = new Set<string>();
   #history = NO_ATTEMPTS;
   #failures: Failures | undefined;
   /** The end of the wait that the receiver has asked for. It applies to every message. */
@@ -180,7 +182,27 @@ export class Outbox {
   #queue(): readonly Item[] {
     const [ledger, nowMs] = [this.#parts.ledger(), this.#wallMs];
     const reminder = dueReminder(ledger, this.channel, nowMs);
-    return [...queueOf(ledger, this.channel.id, nowMs), ...(reminder === undefined ? [] : [reminder])];
+    return [
+      ...queueOf(ledger, this.channel.id, nowMs),
+      ...this.#leftOpen(ledger),
+      ...(reminder === undefined ? [] : [reminder]),
+    ];
+  }
+
+  /** This member's trigger may have arrived after another member's "resolved", which would leave a new incident open for ever. */
+  #leftOpen({ incidents }: Ledger): readonly Item[] {
+    if (this.#triggered.size === 0) return [];
+    for (const id of this.#triggered) if (!incidents.some((each) => each.id === id)) this.#triggered.delete(id);
+    return incidents
+      .filter(({ id, stages }) => this.#triggered.has(id) && stages[this.channel.id] === STAGE.resolvedSent)
+      .map((incident) => ({ incident, status: 'resolved' }));
+  }
+
+  /** Call it when the attempt has ended. */
+  #noteTrigger({ id, status, alerts }: Notification, isDelivered: boolean): void {
+    if (this.channel.type !== 'pagerduty') return;
+    if (status !== 'resolved') this.#triggered.add(alerts?.[0]?.id ?? id);
+    else if (isDelivered) this.#triggered.delete(id);
   }
 
   #due(): readonly Scheduled[] {
@@ -272,6 +294,7 @@ export class Outbox {
     this.#sending += 1;
     const { isDelivered, mayHaveArrived = false, error = '' } = this.#record(await this.channel.send(notification));
     this.#sending -= 1;
+    this.#noteTrigger(notification, isDelivered);
     for (const entry of entries) entry.isSending = false;
     if (isDelivered) {
       update(this.#withDelivered(message));

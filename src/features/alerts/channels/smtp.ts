@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { domainToASCII } from 'node:url';
 import type { ChannelTarget } from '../../../config/features/alert-channels.ts';
-import type { AttemptControl } from './attempt.ts';
+import { type AttemptControl, DeliveryError } from './attempt.ts';
 import { connectTo } from './connect.ts';
 import { secureContextOf } from './http.ts';
 import { type Notification, subjectOf, textOf } from './notification.ts';
@@ -71,7 +71,9 @@ export async function sendMail(
     const refusals = rejectedErrors
       .map(({ recipient, response }) => `${recipient} was refused: ${response}`)
       .join('; ');
-    if (rejectedErrors.some(({ responseCode = 0 }) => responseCode < 500)) throw new Error(refusals);
+    // The other recipients have the mail, and get it again with each attempt.
+    if (rejectedErrors.some(({ responseCode = 0 }) => responseCode < 500))
+      throw new DeliveryError(refusals, { mayHaveArrived: true });
     return refusals;
   } finally {
     connection.destroy();

@@ -1,4 +1,5 @@
 // The members that the cluster is expected to have. etcd forgets a member when its key expires, and may itself be down.
+import { slotNameOf } from '../../../core/basics/slot-name.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { isInitialized } from '../../health/topology.ts';
 import type { KnownMember, Ledger } from './ledger.ts';
@@ -36,6 +37,17 @@ export function withRemembered(ledger: Ledger, apiUrls: Readonly<Record<string, 
   return Object.entries(apiUrls)
     .filter(([name]) => !ledger.roster.some((member) => member.name === name))
     .reduce((result, [name, apiUrl]) => withMember(result, { name, apiUrl, isForgotten: false }), ledger);
+}
+
+/** Adds the remembered members that were gone before this process saw them. Otherwise they would be reported under their slots' names. */
+export function withSlotOwners(
+  ledger: Ledger,
+  { status }: ClusterView,
+  apiUrls: Readonly<Record<string, string>>,
+): Ledger {
+  const unknown = status.retainSlots.filter((slot) => !ledger.roster.some(({ name }) => slotNameOf(name) === slot));
+  const owners = Object.entries(apiUrls).filter(([name]) => unknown.includes(slotNameOf(name)));
+  return withRemembered(ledger, Object.fromEntries(owners));
 }
 
 export function withoutMember(ledger: Ledger, name: string, nowMs: number): Ledger {

@@ -100,7 +100,10 @@ export const MEMBER_CONDITIONS = {
 function membersDown(snapshot: Snapshot): readonly Assessment[] {
   const { missing, members } = topologyOf(snapshot);
   const silent = snapshot.members.filter(
-    (it) => snapshot.history === undefined && isSilent(it) && !missing.includes(it.name),
+    (it) =>
+      snapshot.history === undefined &&
+      isSilent(it) &&
+      !missing.some((name) => slotNameOf(name) === slotNameOf(it.name)),
   );
   return [
     ...missing.flatMap((name) => assessed(name, [expired(name, snapshot)])),

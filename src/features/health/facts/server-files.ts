@@ -1,5 +1,6 @@
 // Finds the mistakes in PostgreSQL's configuration files that would stop its next start.
 // pg_file_settings cannot tell, because it shows a valid change that needs a restart as an error too.
+import { stat } from 'node:fs/promises';
 import { isAbsolute, join, resolve } from 'node:path';
 import { booleanFromWord } from '../../../core/settings/boolean-word.ts';
 import { confNamesOf, configDirOf, confPathOf, programIn } from '../../../postgres/access/base/options.ts';
@@ -57,7 +58,7 @@ export async function serverFileMistakes(member: ServerPlace, deadline: Deadline
   const settings = inEffect((await Promise.all([conf, auto].map((file) => readSettings(file).catch(() => [])))).flat());
   const mistakes =
     code === 0
-      ? [...(await missingLibraries(settings, lib)), ...(await missingTlsFiles(settings, member.dataDir, conf))]
+      ? [...(await missingLibraries(settings, lib)), ...(await unusableTlsFiles(settings, member.dataDir, conf))]
       : mistakesIn(stderr, settings);
   // Before each start, the agent writes the generated file again, and replaces a missing base file.
   return mistakes.filter(({ file, problem }) => file !== conf && !(file === base && problem.includes('No such file')));
@@ -96,8 +97,8 @@ async function missingLibraries(settings: Settings, libDir: string): Promise<rea
   return mistakes;
 }
 
-/** Blames the file with the user's setting. If the agent has written the settings to `conf`, it blames the missing file. */
-async function missingTlsFiles(settings: Settings, dataDir: string, conf: string): Promise<readonly FileMistake[]> {
+/** Blames the file with the user's setting. If the agent has written the settings to `conf`, it blames the TLS file. */
+async function unusableTlsFiles(settings: Settings, dataDir: string, conf: string): Promise<readonly FileMistake[]> {
   const isOn = (name: string): boolean => booleanFromWord(settings.get(name)?.value) === true;
   // With ssl_sni, PostgreSQL 19 can take its certificates from another file.
   if (!isOn('ssl') || isOn('ssl_sni')) return [];
@@ -105,6 +106,8 @@ async function missingTlsFiles(settings: Settings, dataDir: string, conf: string
   for (const [name, usual] of Object.entries(TLS_FILES)) {
     const { value = usual, file = settings.get('ssl')?.file ?? conf } = settings.get(name) ?? {};
     const path = resolve(dataDir, value);
+    const problem = name === 'ssl_key_file' && value !== '' ? await keyProblem(path, dataDir) : undefined;
+    if (problem !== undefined) mistakes.push({ file: path, problem });
     // The server may be allowed into a directory that is closed to this process.
     if (value === '' || (await exists(path).catch(() => true))) continue;
     mistakes.push(
@@ -114,4 +117,20 @@ async function missingTlsFiles(settings: Settings, dataDir: string, conf: string
     );
   }
   return mistakes;
+}
+
+/** PostgreSQL runs as the owner of its data directory. It takes a private key of that account, or one of root that a group can read. */
+async function keyProblem(path: string, dataDir: string): Promise<string | undefined> {
+  const [key, directory] = await Promise.all([path, dataDir].map((each) => stat(each).catch(() => undefined)));
+  if (key === undefined || directory === undefined) return undefined;
+  if (!key.isFile()) return 'the TLS key is not a regular file';
+  const isOwn = key.uid === directory.uid;
+  if (!isOwn && key.uid !== 0) return "the TLS key must belong to PostgreSQL's account or to root; change its owner";
+  const found = `the TLS key has the mode ${(key.mode & 0o777).toString(8).padStart(4, '0')}`;
+  if ((key.mode & (isOwn ? 0o077 : 0o037)) !== 0)
+    return `${found}, which PostgreSQL refuses; change it to ${isOwn ? '0600' : '0640'}`;
+  const readBit = isOwn ? 0o400 : 0o040;
+  return (key.mode & readBit) === 0
+    ? `${found}, so PostgreSQL cannot read it; give it to PostgreSQL's account, with the mode 0600`
+    : undefined;
 }

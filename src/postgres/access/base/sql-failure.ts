@@ -6,6 +6,9 @@ export interface FailedBackend {
   readonly isLost: boolean;
 }
 
+/** The message of a failure that says nothing about the server or the certificates, only about this machine's disk or load. */
+export const TLS_FILES_LATE = 'timed out reading the TLS files';
+
 /** An error from PostgreSQL or from the connection to it. */
 export class SqlFailure extends Error {
   override readonly name = 'SqlFailure';

@@ -6,7 +6,7 @@ import { atMost, type Deadline, onCancel, remainingMs, within } from '../../../s
 import { reasonOf } from '../base/job-failure.ts';
 import { OneAtATime } from '../../../system/one-at-a-time.ts';
 import type { Login } from '../base/options.ts';
-import { type FailedBackend, SqlFailure } from '../base/sql-failure.ts';
+import { type FailedBackend, SqlFailure, TLS_FILES_LATE } from '../base/sql-failure.ts';
 import { withForkFailure } from './fork-failure.ts';
 import { defaultPassword, withDefaultOptions } from './libpq-defaults.ts';
 import { hasLoginTriggers, newerTimeouts, NO_EVENT_TRIGGERS, SEARCH_PATH, sessionOptions } from './session-settings.ts';
@@ -342,7 +342,7 @@ async function tlsInTime({ host, login }: SqlPlace, deadline: Deadline): Promise
     .catch((error: unknown) => {
       throw new SqlFailure(`could not read the TLS files: ${reasonOf(error)}`, codeOf(error));
     });
-  if (read === undefined) throw new SqlFailure('timed out reading the TLS files', undefined);
+  if (read === undefined) throw new SqlFailure(TLS_FILES_LATE, undefined);
   return read.value;
 }
 
