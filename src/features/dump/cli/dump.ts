@@ -1,5 +1,6 @@
 // `kornakctl dump`.
 import { basename, resolve } from 'node:path';
+import { oneLine } from '../../../core/basics/one-line.ts';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
@@ -66,7 +67,12 @@ async function runCreate(named: string | undefined, flags: CreateFlags, session:
   const task = await callFeature(session, leader, { ...DUMP_API.create, body });
   if (!flags.wait) return print(session, flags, task, `Started task ${task.id} on ${leader.name}.`);
   const dump = await followTask(session, leader, DUMP_API.create, task);
-  return print(session, flags, dump, `Dump ${dump.id} is complete: ${namesOf(dump).join(', ')} (${sizeOf(dump)}).`);
+  return print(
+    session,
+    flags,
+    dump,
+    `Dump ${dump.id} is complete: ${oneLine(namesOf(dump).join(', '))} (${sizeOf(dump)}).`,
+  );
 }
 
 /** Asks every member, because the directory may not be shared. Oldest first. */
@@ -102,7 +108,7 @@ async function runList(named: string | undefined, flags: ListFlags, session: Ses
     dump.id,
     localSeconds(new Date(dump.started_at)),
     sizeOf(dump),
-    namesOf(dump).join(', '),
+    oneLine(namesOf(dump).join(', ')),
     dump.members.join(', '),
   ]);
   return print(
@@ -167,7 +173,7 @@ async function runRestore(named: string | undefined, flags: RestoreFlags, sessio
   if (dryRun === true || request.replace === true) {
     const plan = { ...checkedRestore(body), member: member.name };
     const notes = await effectsOf(withPlainName(plan), leader, session);
-    const lines = notes.map((note) => `\nNote: ${note}`).join('');
+    const lines = notes.map((note) => `\nNote: ${oneLine(note)}`).join('');
     if (dryRun === true) return print(session, flags, { plan, notes }, `Dry run: would ${actionText(plan)}${lines}`);
     session.terminal.talk(`Plan: ${actionText(plan)}${lines}`);
     const declined = CTL_ERRORS.declined({ action: 'dump restore' });
@@ -192,7 +198,7 @@ function followRestore(session: Session, member: Member, started: TaskRecord): P
   let last = '';
   const onTask = ({ progress }: TaskRecord): void => {
     const detail = progress?.detail ?? '';
-    if (detail !== last && detail.startsWith(WARNING_PREFIX)) session.terminal.talk(detail);
+    if (detail !== last && detail.startsWith(WARNING_PREFIX)) session.terminal.talk(oneLine(detail));
     last = detail;
   };
   return awaitTask(session, { member, endpoint: DUMP_API.restore, started, onTask }, session.terminal);
@@ -202,8 +208,8 @@ function restoredText(result: DumpRestored): string {
   const what = result.table === null ? '' : `table ${result.table} in `;
   const roles = result.created_roles.length === 0 ? '' : ` Created roles: ${result.created_roles.join(', ')}.`;
   const rows = result.rows === undefined ? '' : `\nRows: ${result.rows}`;
-  const notes = (result.notes ?? []).map((note) => `\nNote: ${note}`).join('');
-  return `Restored ${result.source} as ${what}database ${result.database}.${roles}${rows}${notes}`;
+  const notes = (result.notes ?? []).map((note) => `\nNote: ${oneLine(note)}`).join('');
+  return oneLine(`Restored ${result.source} as ${what}database ${result.database}.${roles}`) + rows + notes;
 }
 
 /** What the restore does to an earlier database with the new name, and to its users. */
