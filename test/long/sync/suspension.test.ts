@@ -150,7 +150,9 @@ situation('only etcd is gone', async () => {
   const outcome = await outcomeOf(async (primary) => {
     for (const member of cluster.etcd.members) member.freeze();
     await sleep(5_000);
-    await primary.sql('select 1').finally(() => cluster.etcd.heal());
+    const isStandby = await primary.isStandby();
+    await cluster.etcd.heal();
+    expect(isStandby).toBe(false);
   });
   expect(outcome).toEqual({ ...UNHARMED, wasSuspended: false });
 });

@@ -35,6 +35,11 @@ function confirmedBy({ members }: Voters, primary: PrimaryStatus | undefined): b
   return senders.reduce((sum, { flushLsn }) => sum + (flushLsn ?? 0n), 0n);
 }
 
+/** A renewal may have succeeded between two cycles, so an earlier time belongs to an earlier failure. */
+function noticedAt(isolation: Isolation | undefined, failingSinceMs: number): number | undefined {
+  return isolation !== undefined && isolation.noticedMs >= failingSinceMs ? isolation.noticedMs : undefined;
+}
+
 function isolationOf({ isolation }: Memory, voters: Voters, obs: Observation): Isolation | undefined {
   const failingSinceMs = obs.lease.kind === 'held' ? obs.lease.failingSinceMs : undefined;
   if (failingSinceMs === undefined) return undefined;
@@ -44,8 +49,7 @@ function isolationOf({ isolation }: Memory, voters: Voters, obs: Observation): I
   // It takes `quorum + 1` standbys to replace the leader.
   const silent = voters.members.filter(({ name }) => !answers(obs, name, primary));
   const isReached = silent.length <= voters.quorum || confirmed > (isolation?.confirmed ?? confirmed);
-  // A renewal may have succeeded between two cycles.
-  const noticedMs = isolation !== undefined && isolation.noticedMs >= failingSinceMs ? isolation.noticedMs : obs.nowMs;
+  const noticedMs = noticedAt(isolation, failingSinceMs) ?? obs.nowMs;
   return { confirmed, noticedMs, sinceMs: isReached ? obs.nowMs : Math.max(isolation?.sinceMs ?? 0, failingSinceMs) };
 }
 
