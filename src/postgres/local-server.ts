@@ -165,16 +165,11 @@ export class LocalServer implements Postgres {
     this.#disks.note(this.#disksState(postmaster), sql);
     this.#backlog.consider(known(sql), this.#installation.known);
     const brokenSlots = this.#logicalSlots.broken(postmaster);
-    const found = await this.#trouble.consider(
-      { data, postmaster, sql },
-      this.#reader.waitsForWal,
-      this.#logs,
-      deadline,
-    );
+    const server = { data, postmaster, sql };
+    const found = await this.#trouble.consider(server, this.#reader.waitsForWal, this.#logs, deadline);
     const trouble = this.#ahead.consider({ data, sql }, found);
-    this.#lostFiles.consider({ data, postmaster, sql });
-    if (postmaster !== undefined && this.#jobKind === undefined && data.kind === 'cluster')
-      this.#smartShutdown.consider(postmaster, this.#pidFile);
+    this.#lostFiles.consider(server);
+    this.#considerShutdown(server);
     const work = this.#work.consider({ postmaster, sql, starting: starting || this.#refusesConnections });
     const hasCrashed = postmaster === undefined && isCrashedPrimary(data);
     // The pid file may have been read before the postmaster exited.
@@ -194,7 +189,7 @@ export class LocalServer implements Postgres {
       loginRefused: this.#loginRefused,
       trouble,
       health: this.#health(postmaster),
-      fitness: this.#fitness.consider({ data, postmaster, sql }, this.#jobKind, this.#configuration),
+      fitness: this.#fitness.consider(server, this.#jobKind, this.#configuration),
       brokenSlots,
       slotsWithoutWal: this.#logicalSlots.withoutWal(sql),
       pauseNoted: isPauseNoted(this.#options),
@@ -377,6 +372,11 @@ export class LocalServer implements Postgres {
       note?.(`killed ${what}, which a previous agent had started on ${dataDir}`, 'WARNING');
   }
 
+  #considerShutdown({ data, postmaster }: Pick<LocalPostgres, 'data' | 'postmaster'>): void {
+    if (postmaster !== undefined && this.#jobKind === undefined && data.kind === 'cluster')
+      this.#smartShutdown.consider(postmaster, this.#pidFile);
+  }
+
   #disksState(postmaster: PostmasterId | undefined): DisksState {
     return { runs: postmaster !== undefined, data: this.#lastData?.kind, logs: this.#probe?.logDirectory };
   }
@@ -413,11 +413,10 @@ export class LocalServer implements Postgres {
     const freshWithinMs = postmaster === undefined ? 0 : CONTROL_FRESH_MS;
     try {
       const facts = await this.#look(deadline);
-      const { dir } = binaries.binaries;
       const read = async () => {
         if (facts === undefined) return undefined;
         await this.#ahead.load(postmaster !== undefined);
-        return this.#directory.read(facts, dir, freshWithinMs, deadline);
+        return this.#directory.read(facts, binaries.binaries.dir, freshWithinMs, deadline);
       };
       const found = (await this.#reads.run(read, deadline))?.value;
       if (found !== undefined) this.#lastData = found;
