@@ -52,7 +52,7 @@ import { serviceStatusReporter } from './service-status.ts';
 import { withBackups } from './settings/backup-options.ts';
 import { configApiOf } from './settings/config-api.ts';
 import type { LiveConfig } from './settings/live-config.ts';
-import { announce, type AnnouncedLogin } from './settings/login-fingerprint.ts';
+import { updateFingerprint } from './settings/login-fingerprint.ts';
 import { selfOf } from './settings/self-of.ts';
 import { serverOptions } from './settings/server-options.ts';
 import { SettingsGate } from './settings/settings-gate.ts';
@@ -128,8 +128,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   const ports = portsOf(initial, postgres);
   const features = composeFeatures({ ...initial, postgres, log: log.of('features') }, () => runtime.runtimeApi);
   const hold: ClientHold = clientHoldOf(initial, features, () => runtime.standBack());
-  const login: AnnouncedLogin = { fingerprint: undefined };
-  const self = selfOf(live, gate, { initialConfig: initial.initialConfig, ...place.takeover }, features, login);
+  const self = selfOf(live, gate, { initialConfig: initial.initialConfig, ...place.takeover }, features);
   const runtime: Runtime = createRuntime(ports, {
     self,
     keys: keysBelow(live.now.storePrefix),
@@ -148,10 +147,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
     runtime,
     async start(isOver) {
       watchServer(crashes, new MemoryLimiter({ ...around, place: () => localPlace(postgres) }), runtimeApi, isOver);
-      const [{ found, isAwaited }] = await Promise.all([
-        checkBeforeStart(initial, ports, postgres, isOver),
-        announce(login, live),
-      ]);
+      const { found, isAwaited } = await checkBeforeStart(initial, ports, postgres, isOver);
       await gate.begin(found, isAwaited);
       if (isOver()) return;
       await listen(api, live.now);
@@ -162,7 +158,6 @@ export function compose(initial: InitialState, owner: Owner): Agent {
     duringReload: (reload) => gate.duringReload(reload),
     async reconfigure(document) {
       await putInEffect(initial, document, api, ports.peers);
-      await announce(login, live);
       gate.reloaded();
       features.wake();
     },
@@ -296,6 +291,7 @@ async function checkBeforeStart(
   const [found, isAwaited] = await Promise.all([
     ports.postgres.observe(firstLookMs),
     hasGranted(ports.grantFile, clock).then(async (has) => has && !(await lacksCluster(store, storePrefix))),
+    updateFingerprint(live),
   ]);
   refuseLogin(found);
   if (isAwaited) return { found, isAwaited };
@@ -339,6 +335,7 @@ async function putInEffect(
   store.logInAs({ username: config.etcd.username, password: config.etcd.password?.reveal() });
   log.configure(config.log);
   for (const text of live.outcome.warnings) log.of('config').log('WARNING', text);
+  await updateFingerprint(live);
 }
 
 /** Reads the TLS files synchronously, so it is for startup only. */

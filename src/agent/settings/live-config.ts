@@ -38,6 +38,8 @@ export interface Outcome extends InEffect {
 
 /** The configuration in effect. It is replaced atomically, and holders read it each time they use it. */
 export class LiveConfig {
+  /** Set by `updateFingerprint`, because it is too slow to compute with the outcome. */
+  loginFingerprint: string | undefined;
   /** The sources at startup, for settings that are read only once. */
   readonly #first: Sources;
   readonly #isRoot: boolean;

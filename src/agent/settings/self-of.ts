@@ -11,16 +11,15 @@ export function selfOf(
   gate: SettingsGate,
   found: Pick<Self, 'initialConfig' | 'unmanagedPid' | 'isFromPatroni'>,
   features: { readonly failure: string | undefined },
-  login: { readonly fingerprint: string | undefined },
 ): Self {
   return viewOf(
-    () => [live.outcome, gate.published, features.failure, login.fingerprint],
+    () => [live.outcome, gate.published, features.failure, live.loginFingerprint],
     () => ({
       ...configured(live.outcome),
       ...gate.published,
       ...found,
       featureHostFailure: features.failure,
-      loginFingerprint: login.fingerprint,
+      loginFingerprint: live.loginFingerprint,
     }),
   );
 }

@@ -47,9 +47,8 @@ export class Admission {
       return this.#defaultDenial(request, endpoint);
     if (allowed !== undefined && !(await this.#allowlist.has(allowed, socket.remoteAddress)))
       return { answer: errorText(403, API_ERRORS.accessDenied()) };
-    // Node.js 20 reports a resumed session as authorized even if the client never sent a certificate.
-    const isKnown = socket instanceof TLSSocket && socket.authorized && 'raw' in socket.getPeerCertificate();
-    if (needsCertificate && !isKnown) return { answer: errorText(403, API_ERRORS.certificateRequired()) };
+    if (needsCertificate && !hasCertificate(request))
+      return { answer: errorText(403, API_ERRORS.certificateRequired()) };
     const answer = refusal(authentication, headers.authorization, secondPassword);
     return answer && { answer };
   }
@@ -69,4 +68,9 @@ export class Admission {
     if (isForMembers === true) return allowlist && [...allowlist, ...hosts()];
     return allowsMembers === true ? [...(allowlist ?? []), ...hosts()] : allowlist;
   }
+}
+
+/** Node.js 20 reports a resumed session as authorized even if the client never sent a certificate. */
+function hasCertificate({ socket }: IncomingMessage): boolean {
+  return socket instanceof TLSSocket && socket.authorized && 'raw' in socket.getPeerCertificate();
 }

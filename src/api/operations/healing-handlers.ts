@@ -5,6 +5,7 @@ import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { Handler, Sent } from '../agent-api.ts';
 import { type Answer, errorText, json, text } from '../http/answer.ts';
+import { forAnyone } from '../status/for-anyone.ts';
 import { outcomeProblem } from './outcome-problem.ts';
 import type { ApiRequest, HandlerContext } from '../endpoint.ts';
 import { lacksSpace } from '../../core/model/healing.ts';
@@ -36,9 +37,9 @@ export const getDivergence: Handler<`GET /kornak/divergence${'' | '/:id'}`> = as
   const id = idIn(path);
   const records = await runtimeApi.divergences().catch((error: unknown) => String(error));
   if (typeof records === 'string') return errorText(503, API_ERRORS.divergencesUnreadable({ detail: records }));
-  if (id === undefined) return json(200, { divergences: records.map(lineOf) });
+  if (id === undefined) return json(200, { divergences: records.map((each) => forAnyone(lineOf(each))) });
   const record = records.find((each) => each.id === id);
-  return record === undefined ? errorText(404, API_ERRORS.noSuchDivergence({ id })) : json(200, record);
+  return record === undefined ? errorText(404, API_ERRORS.noSuchDivergence({ id })) : json(200, forAnyone(record));
 };
 
 export async function deleteDivergence({ path }: ApiRequest, { runtimeApi }: HandlerContext): Promise<Answer> {

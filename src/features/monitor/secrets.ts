@@ -1,4 +1,5 @@
 // Removes secrets from query text, log lines and settings before they leave a member or enter a bundle.
+import { FINGERPRINT_PREFIX } from '../../core/model/login-fingerprint.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { shownToViewers, withoutCurlPasswords } from '../../core/settings/hidden-secrets.ts';
 import { HIDDEN, isSecretPath, masked } from '../../core/settings/mask.ts';
@@ -112,6 +113,8 @@ const MORE_SECRET_KEYS = /(?:^|[_-])(?:key|key_id|headers|channels|heartbeat|hea
 export function withoutSecretValues(value: unknown, key = ''): unknown {
   const path = key.split('.');
   if (value !== null && (isSecretPath(path) || path.some((each) => MORE_SECRET_KEYS.test(each)))) return HIDDEN;
+  // Guesses of the database passwords can be tested against it.
+  if (typeof value === 'string' && value.startsWith(FINGERPRINT_PREFIX)) return HIDDEN;
   if (typeof value === 'string') return shownToViewers(withoutSecretText(value), path);
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map((item: unknown) => withoutSecretValues(item));

@@ -103,7 +103,8 @@ test.skipIf(namespacesMissing())("a cluster from the Patroni guide's file", LONG
 });
 
 test.skipIf(installedMissing())('a cluster from setup render', LONG, async () => {
-  const cluster = await InstalledCluster.create();
+  // As in the guide. The lab asks the REST API from that address.
+  const cluster = await InstalledCluster.create('firewall: { admins: [10.0.0.5] }');
   onTestFinished(() => cluster.remove());
   const node = await cluster.primary();
   const local = new Stranger((script) => node.commandLine(script));

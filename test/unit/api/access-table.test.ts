@@ -15,7 +15,7 @@ test('every route of the REST API has a row, and only those for anyone are open'
     HEALTH_CHECK,
     ...documented.flatMap(({ endpoint, routes }) => (routes.length > 0 ? routes : [endpoint])),
   ];
-  const forwarded = [...features, { name: ':feature', routes: TASK_ROUTES }].flatMap(({ name, routes = [] }) =>
+  const forwarded = [...features, { name: ':feature', routes: TASK_ROUTES }].flatMap(({ name, routes }) =>
     routes.map(({ method, path }) => ({ method, path: `/kornak/${name}${path}`, isUnsafe: true })),
   );
   const declared = [...own, ...forwarded].map(({ method, path, isUnsafe }) => [`${method} ${path}`, isUnsafe]);

@@ -56,7 +56,7 @@ function memberWith(snapshots: readonly Snapshot[], change: Partial<ApiSettings>
     const [method = '', path = ''] = route.split(' ');
     const headers = password === undefined ? {} : { authorization: `Basic ${btoa(`kornak:${password}`)}` };
     const request = { headers, socket: { remoteAddress: from } } as IncomingMessage;
-    const denial = await admission.denial(request, endpointFor(method, path)!);
+    const denial = await admission.denial(request, endpointFor(method, path) ?? expect.unreachable());
     return denial === undefined || denial.unless?.(body) === true ? 200 : denial.answer.status;
   }
   const changeLogin = (password: string): void =>

@@ -5,6 +5,7 @@ import { createApiServer } from '../../../src/api/server.ts';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { withSecretsOf } from '../../../src/core/settings/hidden-secrets.ts';
 import type { SettingMap } from '../../../src/core/settings/read-settings.ts';
+import { withoutSecretValues } from '../../../src/features/monitor/secrets.ts';
 import { configApi, FakeDesk } from './fake-runtime.ts';
 import { aPrimary, aSnapshot, aView, HELD } from './snapshots.ts';
 
@@ -75,6 +76,10 @@ test.each(['/primary', '/patroni', '/cluster'])(
     expect(await read(path)).toContain('app.signing_key');
   },
 );
+
+test('a bundle for outsiders has no fingerprint either', () => {
+  expect(JSON.stringify(withoutSecretValues(view.members))).not.toContain('f00d');
+});
 
 test('an admitted caller can compare the keys in /config', async () => {
   await read('/config');

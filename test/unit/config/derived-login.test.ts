@@ -3,7 +3,7 @@ import { chmod, chown, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { announce, type AnnouncedLogin } from '../../../src/agent/settings/login-fingerprint.ts';
+import { updateFingerprint } from '../../../src/agent/settings/login-fingerprint.ts';
 import { loadCtlConfig } from '../../../src/client/ctl-config.ts';
 import { load } from '../../../src/config/load.ts';
 import { lookUpAccount } from '../../../src/system/system-account.ts';
@@ -31,13 +31,13 @@ async function loginsOf(configFile: string, env: Record<string, string> = {}) {
   const { config, findings } = await load([configFile], env);
   if (config === undefined) throw new Error(JSON.stringify(findings));
   const client = await loadCtlConfig({ configFile, dcsUrl: undefined, isInsecure: false }, env);
-  const announced: AnnouncedLogin = { fingerprint: undefined };
-  await announce(announced, { now: config });
+  const live: Parameters<typeof updateFingerprint>[0] = { now: config, loginFingerprint: undefined };
+  await updateFingerprint(live);
   return {
     accepted: config.restapi.defaultLogins.map(({ password }) => password.reveal()),
     agent: config.ctl.authentication?.password.reveal(),
     client: client.authentication?.password.reveal(),
-    ...announced,
+    fingerprint: live.loginFingerprint,
   };
 }
 
