@@ -50,6 +50,13 @@ export async function awaitRunningCluster(
   if (!isStandby && data.kind !== 'unreadable') return false;
   const file = join(options.stateDir, 'become-primary');
   const ended = new AbortController();
+  const reportPosition = async (status: string): Promise<void> => {
+    const deadline = deadlineIn(options.clock, READ_WAL_MS, ended.signal);
+    const text = await positionText(options, postmaster !== undefined, deadline);
+    if (ended.signal.aborted) return;
+    log.log('ERROR', text);
+    showStatus(`${status}; ${text}`);
+  };
   return await awaitLeaderOfUpstream({
     store,
     keys: keysBelow(storePrefix),
@@ -63,12 +70,7 @@ export async function awaitRunningCluster(
       const problem = AGENT_ERRORS.clusterRunsElsewhere({ prefix: storePrefix, upstream, file });
       logProblem(log, 'ERROR', problem);
       showStatus(problem.message);
-      const deadline = deadlineIn(options.clock, READ_WAL_MS, ended.signal);
-      void positionText(options, postmaster !== undefined, deadline).then((text) => {
-        if (ended.signal.aborted) return;
-        log.log('ERROR', text);
-        showStatus(`${problem.message}; ${text}`);
-      });
+      void reportPosition(problem.message);
     },
   }).finally(() => ended.abort());
 }
