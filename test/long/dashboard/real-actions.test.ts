@@ -61,7 +61,7 @@ describe.skipIf(chromiumMissing !== undefined)('an operator in the dashboard', (
       await page.getByRole('button', { name: 'Review changes' }).click();
       const dialog = page.getByRole('dialog');
       await dialog.getByText('review the changes again').waitFor({ timeout: 60_000 });
-      expect.soft(await dialog.innerText()).not.toMatch(/above|--no-trial|is used|the command/);
+      expect.soft(await dialog.innerText()).not.toMatch(/above|--no-trial|is used|corrected|left out|the command/);
       await page.keyboard.press('Escape');
     }
   });

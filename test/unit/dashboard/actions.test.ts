@@ -139,6 +139,18 @@ test('a configuration change keeps a masked secret, and never shows it', async (
   await expect(run(action)).rejects.toMatchObject({ problem: { code: DASHBOARD_ERRORS.configChanged.code } });
 });
 
+test('a value that a member would replace is shown as refused', async () => {
+  const cluster = new MockCluster();
+  cluster.members.pg2.data = { kornak: { protocol: 1, can: [], settings: { revision: 1 } } };
+  const text = 'work_mem: lots: must be a number; 16MB is used';
+  cluster.routes['POST /kornak/trial'] = () => [{ means: 'catalogue', outcome: 'corrected', text }];
+  const { plan } = await operationsOn(cluster);
+  const planned = await plan({ kind: 'edit-config', yaml: 'postgresql: {parameters: {work_mem: lots}}', revision: 1 });
+  expect(planned.validation?.at(-1)).toMatch(/ refused +work_mem: lots: must be a number$/);
+  expect(planned.refusal?.code).toBe(CTL_ERRORS.trialFailed.code);
+  expect(planned.refusal?.hint).not.toContain('--no-trial');
+});
+
 test('a replica can be reinitialized while etcd refuses writes', async () => {
   const cluster = new MockCluster();
   cluster.store.txn = () => Promise.resolve({ kind: 'notDone', why: 'database space exceeded' });
