@@ -34,6 +34,7 @@ const WORSE: Partial<Record<ConditionName, Readonly<Record<string, Change>>>> = 
   },
   backup_problem: {
     archiving_failing: backupProblem(BACKUP_ERRORS.archivingFails, CAUSES.archiving_failing),
+    archiving_off: backupProblem(BACKUP_ERRORS.ownArchiving, CAUSES.archiving_off),
     archive_gap: CAUSES.archive_gap,
     backup_too_old: backupProblem(BACKUP_ERRORS.restartPending, CAUSES.backup_too_old),
     verify_failed: backupProblem(BACKUP_ERRORS.repositoryUnreachable, CAUSES.verify_failed),
