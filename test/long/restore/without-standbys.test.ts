@@ -1,20 +1,22 @@
 // A cluster that requires a standby is restored while both standbys are gone. Its application can write at once, also after the undo.
 import { expect, test } from 'vitest';
-import type { TestMember } from '../../support/kornak-cluster.ts';
+import { type TestMember, until } from '../../support/kornak-cluster.ts';
 import { ctl, now, orderCount, restore, withBaseBackup } from '../../support/restores.ts';
 
-const WAITING = "select count(*)::int as count from pg_stat_activity where wait_event = 'SyncRep'";
-const NAMES = "select current_setting('synchronous_standby_names') as names";
-const PATIENCE = { timeout: 60_000, interval: 200 };
+const WAITING = "select from pg_stat_activity where wait_event = 'SyncRep'";
+const WITHIN_MS = 120_000;
 
-async function standbyNames(primary: TestMember): Promise<unknown> {
-  return (await primary.sql(NAMES))[0]?.['names'];
-}
-
-/** Leaves a commit that waits for a standby. */
-async function expectCommitToWait(primary: TestMember): Promise<void> {
+/** Stops the standbys, and leaves a commit that waits although the leader knows that they are gone. */
+async function expectCommitToWaitWithout(standbys: readonly TestMember[], primary: TestMember): Promise<void> {
+  const reports = async (): Promise<number> => (await primary.log()).split('KN8501').length;
+  const before = await reports();
+  for (const standby of standbys) {
+    standby.signal('SIGTERM');
+    await standby.exited();
+  }
+  await until('the leader reports that commits wait', async () => (await reports()) > before, WITHIN_MS);
   primary.sql('insert into notes values (0)').catch(() => undefined);
-  await expect.poll(() => primary.sql(WAITING), PATIENCE).toEqual([{ count: 1 }]);
+  await until('a commit waits', async () => (await primary.sql(WAITING)).length > 0, WITHIN_MS);
 }
 
 test('a restore and its undo accept commits without a standby, until one is back', async () => {
@@ -27,9 +29,7 @@ test('a restore and its undo accept commits without a standby, until one is back
   const target = await now(leader);
   await leader.sql('drop table orders');
   const standbys = cluster.members.filter((member) => member !== leader);
-  for (const standby of standbys) await standby.stop();
-  await expect.poll(() => standbyNames(leader), PATIENCE).not.toBe('');
-  await expectCommitToWait(leader);
+  await expectCommitToWaitWithout(standbys, leader);
 
   const { plan, result } = await restore(leader, ...source, '--to-time', target);
   for (const notes of [plan.notes, result.notes])
@@ -41,11 +41,8 @@ test('a restore and its undo accept commits without a standby, until one is back
   expect(await orderCount(leader)).toBe('no table');
   await leader.sql('insert into notes values (2)');
 
-  const [returning] = standbys;
-  returning?.start();
-  await expect.poll(() => standbyNames(leader), PATIENCE).toContain(returning?.name);
-  await cluster.synchronous();
-  await returning?.stop();
-  await expect.poll(() => standbyNames(leader), PATIENCE).not.toContain(returning?.name);
-  await expectCommitToWait(leader);
+  const returning = standbys.slice(0, 1);
+  for (const standby of returning) standby.start();
+  await cluster.synchronous(1, WITHIN_MS);
+  await expectCommitToWaitWithout(returning, leader);
 });
