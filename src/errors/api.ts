@@ -235,8 +235,7 @@ export const API_ERRORS = {
   }),
   noStandbyForSite: defineError({
     code: 'KN4333',
-    message:
-      'a primary in site {site} would have no synchronous standby, so synchronous_mode_strict would block commits',
+    message: 'a primary in site {site} would have no synchronous standby, so its commits would wait',
     hint: 'change synchronous_cross_site, or start a replica that it allows and that has no nosync tag',
   }),
   failoverKeyNotWritten: defineError({

@@ -10,7 +10,8 @@ const MAX_CONNECTIONS = 25;
 function requiringCluster(mode: true | 'quorum'): Promise<TestCluster> {
   const postgresql = { parameters: { max_connections: MAX_CONNECTIONS } };
   const dcs = { loop_wait: 2, synchronous_mode: mode, postgresql, kornak: { ...LONG_LEASE, require_standby: true } };
-  return ownCluster({ members: ['a', 'b', 'c'], dcs });
+  // Failsafe mode would refuse a failover to a member that was absent.
+  return ownCluster({ members: ['a', 'b', 'c'], dcs: { ...dcs, failsafe_mode: false } });
 }
 
 /** Takes every free connection with an insert. Each promise says whether its commit was acknowledged. */

@@ -20,6 +20,7 @@ import {
   memory,
   NOW_MS,
   observation,
+  patroniMember,
   primary,
   RELEASED,
   sender,
@@ -130,7 +131,13 @@ describe('the permission ends', () => {
 });
 
 describe('just after a failover', () => {
-  const members = [member('a'), member('b', { role: 'primary' }), member('c')];
+  const kornak = { protocol: 1, can: ['require-standby'] };
+  const members = [member('a'), member('b', { role: 'primary' }), member('c', { kornak })];
+
+  test('a replica of another release is not named before it streams, because it may have diverged', () => {
+    const older = [...members.slice(0, 2), patroniMember('c')];
+    expect(reload(lead({ ...sync('a', 'b'), members: older }, { names: 'b', termAgeMs: 200 }))).toBeUndefined();
+  });
 
   test('the remaining replica is named before it streams, without an alarm', () => {
     const decision = lead({ ...sync('a', 'b'), members }, { names: 'b', termAgeMs: 200 });

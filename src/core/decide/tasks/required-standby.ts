@@ -1,10 +1,11 @@
 // What `kornak.require_standby` adds to the upkeep of /sync: the end of the permission to go on alone, and the wait for a standby.
 import { ALONE_ERRORS } from '../../../errors/alone.ts';
 import { containsName } from '../../election/sync-set.ts';
+import { REQUIRE_STANDBY_CAPABILITY } from '../../model/alone.ts';
 import { acknowledgingStandbys } from '../../sync/standbys.ts';
 import type { SyncInput, SyncMove } from '../../sync/sync-move.ts';
 import { formatSyncNames, parseSyncNames } from '../../sync/sync-names.ts';
-import type { Context } from '../context/context.ts';
+import { type Context, memberOf } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
 import { runningOthers } from '../questions/members/sync-standbys.ts';
 import type { Leading } from './task.ts';
@@ -35,6 +36,8 @@ function nameNextStandby({ ctx, primary }: Leading, input: SyncInput): SyncMove 
     .filter((name) => replicas.some((each) => each.name === name));
   const { voters } = input.sync.value;
   if (input.mode !== 'on' || next === undefined || others.length > 0 || containsName(voters, next)) return undefined;
+  // I6: a diverged receiver confirms WAL that it does not have. This release's agents compare their WAL before they connect.
+  if (memberOf(ctx, next)?.data.kornak?.can.includes(REQUIRE_STANDBY_CAPABILITY) !== true) return undefined;
   const why = `commits wait for ${next} to connect`;
   const setNames = formatSyncNames([next]) ?? null;
   if (setNames === primary.sync.names) return { why };
