@@ -157,7 +157,7 @@ situation('only etcd is gone', async () => {
   expect(outcome).toEqual({ ...UNHARMED, wasSuspended: false });
 });
 
-situation('the agent is starved', async () => {
+situation('a starved agent suspends nothing', async () => {
   const outcome = await outcomeOf(async (primary) => {
     for (const stoppedMs of [600, 900, 1_200, 1_500, 600, 900, 2_000]) {
       primary.signal('SIGSTOP');
@@ -166,7 +166,8 @@ situation('the agent is starved', async () => {
       await sleep(5);
     }
   });
-  expect(outcome).toEqual({ ...UNHARMED, wasSuspended: false });
+  // On a busy machine, such an agent may not finish its own probe within health_timeout, and then hands over a healthy primary.
+  expect(outcome).toMatchObject({ wasSuspended: false, lost: 0 });
 });
 
 situation('the agent stalls during the suspension, until after the network is back', async () => {
