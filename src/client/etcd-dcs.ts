@@ -21,6 +21,7 @@ import type { SwitchWrite } from '../core/cluster-switch/steps.ts';
 import { encodeClusterSwitch } from '../core/layout/cluster-switch-key.ts';
 import { encodeSlotRecord } from '../core/layout/slots-key.ts';
 import { REPLICATION_ERRORS } from '../errors/replication.ts';
+import type { ClusterView } from '../core/model/cluster.ts';
 
 const BUDGET_MS = 5_000;
 const RECORD_MAX = 400;
@@ -64,24 +65,19 @@ export function etcdDcs(store: Pick<EtcdStore, keyof Store>, namespace: string, 
       if (outcome.kind !== 'done')
         throw writeRefusal(outcome, 'take over the rolling restart', CTL_ERRORS.rollingConflict());
     },
-    async permitAlone(cluster, leader, { sync }) {
+    permitAlone(cluster, leader, { sync }) {
       const txn = operatorPermission(keysFor(namespace, cluster), leader, sync.revision);
-      const outcome = await store.txn(txn, { budgetMs: BUDGET_MS });
-      if (outcome.kind !== 'done') throw writeRefusal(outcome, 'write the permission', ALONE_ERRORS.conflict());
+      return commit(store, txn, 'write the permission', ALONE_ERRORS.conflict());
     },
-    async writeSwitch(cluster, change) {
-      const outcome = await store.txn(switchTxn(keysFor(namespace, cluster), change), { budgetMs: BUDGET_MS });
-      if (outcome.kind !== 'done') throw writeRefusal(outcome, 'record the switchover', CTL_ERRORS.configConflict());
-    },
-    async remove(cluster, { leader }) {
-      const { prefix, leader: key } = keysFor(namespace, cluster);
-      const compares = [{ target: 'mod', key, revision: leader?.term ?? 0 } as const];
-      const outcome = await store.txn(
-        { compares, success: [{ kind: 'deletePrefix', prefix }] },
-        { budgetMs: BUDGET_MS },
-      );
-      if (outcome.kind !== 'done') throw writeRefusal(outcome, 'remove the cluster', CTL_ERRORS.removeConflict());
-    },
+    writeSwitch: (cluster, change) =>
+      commit(
+        store,
+        switchTxn(keysFor(namespace, cluster), change),
+        'record the switchover',
+        CTL_ERRORS.configConflict(),
+      ),
+    remove: (cluster, seen) =>
+      commit(store, removalTxn(keysFor(namespace, cluster), seen), 'remove the cluster', CTL_ERRORS.removeConflict()),
     operations: (cluster) =>
       new Operations(store, keysFor(namespace, cluster), PROCESS_CLOCK, origin ?? operatorOrigin()),
     record: (cluster, text, caller = operatorIdentity()) =>
@@ -95,6 +91,11 @@ export function etcdDcs(store: Pick<EtcdStore, keyof Store>, namespace: string, 
   };
 }
 
+async function commit(store: Pick<EtcdStore, 'txn'>, txn: Txn, change: string, conflict: Problem): Promise<void> {
+  const outcome = await store.txn(txn, { budgetMs: BUDGET_MS });
+  if (outcome.kind !== 'done') throw writeRefusal(outcome, change, conflict);
+}
+
 async function clusterNames(
   store: Pick<EtcdStore, 'range'>,
   namespace: string,
@@ -104,6 +105,13 @@ async function clusterNames(
   if (answer.kind === 'unanswered') return undefined;
   const names = answer.keyValues.flatMap(({ key }) => CLUSTER_KEY.exec(key.slice(prefix.length))?.[1] ?? []);
   return [...new Set(names)].toSorted();
+}
+
+function removalTxn(keys: Keys, { leader }: ClusterView): Txn {
+  return {
+    compares: [{ target: 'mod', key: keys.leader, revision: leader?.term ?? 0 }],
+    success: [{ kind: 'deletePrefix', prefix: keys.prefix }],
+  };
 }
 
 function switchTxn(keys: Keys, { view, record, config }: SwitchWrite): Txn {

@@ -58,7 +58,7 @@ export interface SyncMove {
   readonly setNames?: string | null;
   readonly mark?: SyncMark | null;
   /** Strict mode has no standby. Commits are blocked, and nothing changes until a standby returns. */
-  readonly holds?: true;
+  readonly holds?: true | undefined;
   /** The catalog entry that `why` describes. */
   readonly problem?: Problem;
   /** A server process has not loaded the setting yet, and nothing changes until it has. */

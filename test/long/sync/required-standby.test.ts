@@ -30,7 +30,7 @@ async function fillWithWriters(primary: TestMember): Promise<readonly Promise<bo
       () => true,
       () => false,
     );
-    inserts.push(insert.finally(() => client.end()));
+    inserts.push(insert.finally(() => void client.end()));
   }
 }
 

@@ -50,13 +50,25 @@ function nameNextStandby({ ctx, primary }: Leading, input: SyncInput): SyncMove 
   };
 }
 
-function awaitStandby(leadership: Leading, input: SyncInput, { holds: _, ...move }: SyncMove): SyncMove {
+function awaitStandby(leadership: Leading, input: SyncInput, move: SyncMove): SyncMove {
   const { ctx, held } = leadership;
   // After every failover, the remaining replica needs a moment to connect. That is no reason for an alarm.
   if (ctx.nowMs - held.takenMs <= LIMITS.reconnectMs && expectsStandby(ctx))
-    return nameNextStandby(leadership, input) ?? { ...move, why: 'commits wait for a replica to connect' };
+    return (
+      nameNextStandby(leadership, input) ?? { ...move, why: 'commits wait for a replica to connect', holds: undefined }
+    );
   const problem = ALONE_ERRORS.commitsWait({ member: ctx.me });
-  return { ...move, why: problem.message, problem, holds: true };
+  return { ...move, why: problem.message, problem };
+}
+
+function addsStandby({ sync }: SyncInput, move: SyncMove): boolean {
+  return move.writeSync?.voters.some((name) => !containsName(sync.value.voters, name)) === true;
+}
+
+/** The standby was in /sync before the permission was written, or a leader that does not know the key has added it. */
+function endNeedlessPermission(input: SyncInput, move: SyncMove | undefined): SyncMove | undefined {
+  if (move?.writeSync !== undefined || move?.setNames !== undefined || !hasSynchronousStandby(input)) return move;
+  return { ...move, why: 'commits require a standby again', writeSync: input.sync.value, endsAlone: true };
 }
 
 export function withRequiredStandby(
@@ -69,10 +81,6 @@ export function withRequiredStandby(
   if (!config.requireStandby && !isStored) return move;
   if (move?.holds === true) return config.synchronousModeStrict ? move : awaitStandby(leadership, input, move);
   // I13: one transaction adds the standby and ends the permission, even one that this view does not show yet.
-  if (move?.writeSync?.voters.some((name) => !containsName(input.sync.value.voters, name)) === true)
-    return { ...move, endsAlone: true };
-  // The standby was in /sync before the permission was written, or a leader that does not know the key has added it.
-  if (!isStored || move?.writeSync !== undefined || move?.setNames !== undefined || !hasSynchronousStandby(input))
-    return move;
-  return { ...move, why: 'commits require a standby again', writeSync: input.sync.value, endsAlone: true };
+  if (move !== undefined && addsStandby(input, move)) return { ...move, endsAlone: true };
+  return isStored ? endNeedlessPermission(input, move) : move;
 }
