@@ -10,6 +10,8 @@ export type Protocol = 'postgres' | { readonly scheme: string; readonly path: st
 
 const AS_NOBODY = 'setpriv --reuid=nobody --regid=nogroup --clear-groups env -i PATH=/usr/bin:/bin LC_ALL=C';
 const CURL = `curl --silent --show-error --insecure --noproxy '*' --connect-timeout 3 --max-time 20`;
+/** curl's exit codes if a server demands a certificate. With TLS 1.3, the refusal can arrive at any step of the request. */
+const TLS_REFUSALS = [16, 35, 52, 55, 56, 92];
 
 export class Stranger {
   readonly #commandLine: (script: string) => readonly string[];
@@ -29,9 +31,9 @@ export class Stranger {
     }
     const { scheme, path, body } = protocol;
     const request = `${body === undefined ? '' : `--data '${body}'`} ${scheme}://${host}:${port}${path}`;
-    const { stdout, stderr } = await this.#run(`${CURL} --output /dev/null --write-out '%{http_code}' ${request}`);
+    const { code, stdout } = await this.#run(`${CURL} --output /dev/null --write-out '%{http_code}' ${request}`);
     if (stdout === '200') return 'open';
-    return /^40[013]$/.test(stdout) || /certificate/.test(stderr) ? 'login' : 'nothing';
+    return /^40[013]$/.test(stdout) || (scheme === 'https' && TLS_REFUSALS.includes(code)) ? 'login' : 'nothing';
   }
 
   /** Sends one request to each route. Any answer but a refusal counts as `open`. */

@@ -25,6 +25,7 @@ interface Target {
 const KORNAK = [process.execPath, join(PACKAGE_ROOT, 'bin/kornak')];
 const KORNAKCTL = [process.execPath, join(PACKAGE_ROOT, 'bin/kornakctl')];
 const SOCKETS = '/var/run/postgresql';
+const DEMO_PROXIES = [25_000, 25_001, 26_432];
 const LONG = { timeout: 400_000 };
 const WITHIN_MS = 180_000;
 
@@ -124,14 +125,20 @@ test.skipIf(installedMissing())('a cluster from setup render', LONG, async () =>
   expect(await local.reception(SOCKETS, 5432, 'postgres')).toBe('login');
 });
 
-test.skipIf(namespacesMissing())('the demo', LONG, async () => {
+test.skipIf(installedMissing())('the demo', LONG, async () => {
   const { network, dir } = await ownNetwork(['10.20.0.9', '10.20.0.10']);
   const [outside, host] = network.hosts as [NamespaceHost, NamespaceHost];
   const log = join(dir, 'demo.log');
   network.start(host, [...KORNAK, 'demo', '--dir', join(dir, 'demo'), '--script', 'wait 400; quit'], log);
   const printed = async () => /dashboard: http:\S+:(\d+)/.exec(await readFile(log, 'utf8'))?.[1];
   const dashboard = Number(await until('the demo has a dashboard', printed, WITHIN_MS));
-  await expectTable({ address: host.address, neighbor: strangerOn(outside), local: strangerOn(host) }, [
+  const local = strangerOn(host);
+  for (const port of DEMO_PROXIES)
+    await until(
+      'the proxy leads to a server',
+      async () => (await local.reception('127.0.0.1', port, 'postgres')) !== 'nothing',
+    );
+  await expectTable({ address: host.address, neighbor: strangerOn(outside), local }, [
     // It only reserves the demo's block of ports.
     [22_300, page('http', '/'), 'nothing', 'nothing'],
     ...[0, 1, 2].flatMap((index): Row[] => [
@@ -141,6 +148,9 @@ test.skipIf(namespacesMissing())('the demo', LONG, async () => {
       [25_432 + index, 'postgres', 'nothing', 'login'],
       [28_008 + index, rest('http'), 'nothing', 'login', REST_ROUTES],
     ]),
+    ...DEMO_PROXIES.map((port): Row => [port, 'postgres', 'nothing', 'login']),
+    // HAProxy's statistics.
+    [25_002, page('http', '/'), 'nothing', 'open'],
     [dashboard, page('http', '/api/session'), 'nothing', 'login', DASHBOARD_ROUTES],
   ]);
 });
