@@ -128,9 +128,8 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   const ports = portsOf(initial, postgres);
   const features = composeFeatures({ ...initial, postgres, log: log.of('features') }, () => runtime.runtimeApi);
   const hold: ClientHold = clientHoldOf(initial, features, () => runtime.standBack());
-  const self = selfOf(live, gate, { initialConfig: initial.initialConfig, ...place.takeover }, features);
   const runtime: Runtime = createRuntime(ports, {
-    self,
+    self: selfOf(live, gate, { initialConfig: initial.initialConfig, ...place.takeover }, features),
     keys: keysBelow(live.now.storePrefix),
     decide,
     reviewConfig: unusedDynamicKeys,
