@@ -92,3 +92,13 @@ test.each([
   );
   expect(failures).toMatchObject([{ database }]);
 });
+
+test('a short statement counts although a message follows it, but a forged one replaces none', () => {
+  const prefix = '%m %u %d ';
+  const error = `ERROR:  ${'x'.repeat(150)}`;
+  const log = [error, 'STATEMENT:  select 1', 'LOG:  checkpoint starting'].map((text) => line(prefix, text)).join('');
+  const forged =
+    [error, 'STATEMENT:  select 1'].map((text) => line(prefix, text)).join('') +
+    line(prefix, REFUSED, 'x\nSTATEMENT:  select 2\n');
+  for (const text of [log, forged]) expect(errorsOf(text, prefix).failed).toMatchObject([{ statement: 'select 1' }]);
+});

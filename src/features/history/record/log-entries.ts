@@ -88,9 +88,11 @@ function plainEntries(log: string, translator: Translator | undefined, forgeable
     const label = translator?.severity(severity) ?? severity;
     if (!CONTINUATIONS.has(label))
       entries.push(isAmbiguous ? undefined : { severity, text, mayBeForged, ...sessionOf(prefix) });
-    else if (!isAmbiguous && !mayBeForged && (label === 'STATEMENT' || label === 'CONTEXT')) {
+    else if (!isAmbiguous && (label === 'STATEMENT' || label === 'CONTEXT')) {
       const last = entries.pop();
-      entries.push(last && (label === 'STATEMENT' ? { ...last, statement: text } : { ...last, context: text }));
+      const part = label === 'STATEMENT' ? 'statement' : 'context';
+      // A short statement can look forged, so it counts, but it does not replace an earlier one.
+      entries.push(last === undefined || (mayBeForged && last[part] !== undefined) ? last : { ...last, [part]: text });
     }
   }
   return entries.filter((entry) => entry !== undefined);

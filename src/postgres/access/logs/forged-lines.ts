@@ -55,7 +55,7 @@ export async function forgeablePrefix(dataDir: string): Promise<string | undefin
 /** `text` starts with a line. A line that starts within a span may be a part of a client's name. */
 export function forgeableSpans(text: string, prefix: string): readonly Span[] {
   // The start of a flood was skipped, so the first line may be in the middle of a name.
-  const isCut = Buffer.byteLength(text) > READ_BYTES_MAX - PREFIX_CHARS;
+  const isCut = text.length <= READ_BYTES_MAX && Buffer.byteLength(text) > READ_BYTES_MAX - PREFIX_CHARS;
   const uncut = [...text.matchAll(UNCUT_NAMES)].map(({ index }) => ({
     start: index - STARTUP_PACKET_CHARS,
     end: index,
