@@ -40,7 +40,7 @@ export async function startPagerDuty(): Promise<PagerDuty> {
     else if (open !== undefined) open.triggers += 1;
     else if (event.event_action === 'trigger')
       service.incidents.push({ key: event.dedup_key, payload: event.payload, triggers: 1, isOpen: true });
-    if (fault !== 'silence') response.writeHead(202).end(JSON.stringify({ status: 'success' }));
+    return fault === 'silence' ? undefined : void response.writeHead(202).end(JSON.stringify({ status: 'success' }));
   };
   return service;
 }

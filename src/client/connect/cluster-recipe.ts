@@ -36,11 +36,15 @@ export async function clusterRecipe(
   const caFile = isInstalled ? join(dirname(path), 'tls/ca.crt') : undefined;
   const known: Endpoints = { version: 1, cluster, caFile, nodes: [], users: [] };
   const isDirect = wanted.localProxy !== true && (wanted.hosts ?? []).length === 0;
-  const usesFile = serverTls !== undefined && (wanted.caFile ?? caFile) === undefined;
-  const request = usesFile ? { ...wanted, caFile: serverTls.caFile, sslMode: modeOf(serverTls, isDirect) } : wanted;
+  const request = isInstalled ? wanted : withServerTls(wanted, serverTls, isDirect);
   if (!isDirect) return recipeFor(known, request);
   const recipe = recipeFor({ ...known, nodes: await runningNodes(cluster, dcs) }, request);
   return { ...recipe, warnings: [`${NO_PROXY} ${isInstalled ? OLD_SETUP : NO_SETUP}`, ...recipe.warnings] };
+}
+
+function withServerTls(request: RecipeRequest, tls: ServerTls | undefined, isDirect: boolean): RecipeRequest {
+  if (tls === undefined || request.caFile !== undefined) return request;
+  return { ...request, caFile: tls.caFile, sslMode: modeOf(tls, isDirect) };
 }
 
 async function runningNodes(cluster: string, dcs: DcsReader): Promise<Endpoints['nodes']> {

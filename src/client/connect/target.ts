@@ -70,8 +70,7 @@ export function targetOf(endpoints: Endpoints, request: TargetRequest): Target {
   return {
     ...loginOf(endpoints, request),
     addresses,
-    caFile: request.caFile ?? endpoints.caFile,
-    sslMode: request.sslMode ?? 'verify-full',
+    ...tlsOf(endpoints, request),
     isPooled,
     prepares: !isPooled || endpoints.proxy?.poolPrepares === true,
     repeatsSet: isPooled && endpoints.proxy?.poolLearnsSpelling !== true,
@@ -87,6 +86,10 @@ function loginSecondsOf(addresses: readonly HostPort[], isPooled: boolean, pause
   const oneHostSeconds = ONE_HOST_LOGIN_SECONDS + Math.ceil((2 * pauseToleranceMs) / 1000);
   if (isPooled) return Math.max(PAUSE_SECONDS, oneHostSeconds);
   return addresses.length > 1 ? NEXT_HOST_SECONDS : oneHostSeconds;
+}
+
+function tlsOf(endpoints: Endpoints, request: TargetRequest): Pick<Target, 'caFile' | 'sslMode'> {
+  return { caFile: request.caFile ?? endpoints.caFile, sslMode: request.sslMode ?? 'verify-full' };
 }
 
 function loginOf({ users }: Endpoints, request: TargetRequest): Pick<Target, 'user' | 'database'> {

@@ -72,15 +72,13 @@ function derive(snapshot: Snapshot): Topology {
   return {
     leader: leader?.name,
     members,
-    missing:
-      view === undefined
-        ? []
-        : missingMembers(view, roster, [
-            ...snapshot.members.map(({ name }) => name),
-            ...Object.keys(snapshot.apiUrls ?? {}),
-          ]),
+    missing: view === undefined ? [] : missingMembers(view, roster, namesIn(snapshot)),
     synchronousCount: view && leader && synchronousCount(leader, members, view),
   };
+}
+
+function namesIn({ members, apiUrls = {} }: Snapshot): readonly string[] {
+  return [...members.map(({ name }) => name), ...Object.keys(apiUrls)];
 }
 
 /** Strict mode keeps the name of a dead or disconnected standby in /sync. */

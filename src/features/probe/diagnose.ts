@@ -19,6 +19,7 @@ const OWN_OBJECTS = new Set(['28P01', '42501', '3D000', '3F000', '42P01', '42883
 const NO_ROUTE = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT', 'ENOTFOUND', 'EAI_AGAIN']);
 
 export function loginFailure(endpoint: Endpoint, error: AttemptError, all: readonly Tried[]): ProbeFailure {
+  if (error.detail === TLS_FILES_LATE) return failure('probe', PROBE_ERRORS.starved());
   const own = evidentFailure(endpoint, error);
   if (endpoint.host === LOAD_BALANCER && (own === undefined || own.hop === 'network'))
     return balancerFailure(endpoint, error, all);
@@ -48,7 +49,6 @@ export function commitFailure(error: AttemptError): ProbeFailure {
 
 /** Undefined if the error does not show where it arose. */
 function evidentFailure({ kind, host }: Endpoint, { code = '', detail }: AttemptError): ProbeFailure | undefined {
-  if (detail === TLS_FILES_LATE) return failure('probe', PROBE_ERRORS.starved());
   if (code === CODES.readOnly) return failure('postgresql', PROBE_ERRORS.readOnly());
   if (NO_ROUTE.has(code))
     return failure(host === VIRTUAL_IP ? 'virtual_ip' : 'network', PROBE_ERRORS.unreachable({ host, detail }));

@@ -25,7 +25,7 @@ async function setUp(routingKey = ROUTING_KEY, more: object = {}) {
   return { service, channel: channelOf(settings, PROCESS_CLOCK) };
 }
 
-test('it takes only critical alerts, unless it is told otherwise', async () => {
+test('it takes only critical alerts, unless min_severity says otherwise', async () => {
   expect((await setUp()).channel.minSeverity).toBe('critical');
   expect((await setUp(ROUTING_KEY, { min_severity: 'info' })).channel.minSeverity).toBe('info');
 });

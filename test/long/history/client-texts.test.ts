@@ -5,7 +5,7 @@ import { Client, type ClientConfig } from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
 import { errorsIn } from '../../../src/features/history/record/errors.ts';
 import { entriesIn } from '../../../src/features/history/record/log-entries.ts';
-import { forgeablePrefix } from '../../../src/postgres/access/logs/forged-lines.ts';
+import { forgeablePrefix } from '../../../src/postgres/access/conf/log-prefix.ts';
 import type { LogFile } from '../../../src/postgres/access/logs/log-files.ts';
 import { messagesIn } from '../../../src/postgres/access/logs/log-messages.ts';
 import { CrashLog } from '../../../src/postgres/observe/health/crash-log.ts';

@@ -55,7 +55,7 @@ async function generated(generate: typeof generateHaproxy | typeof generatePgbou
     serverTls: { caFile: '/ca.crt', mode: 'verify-full' },
     apiCaFile: '/api-ca.crt',
   };
-  await generate('shop', { pgbouncerVersion: '1.24.0', ...flags } as never, session as never);
+  await generate('shop', { pgbouncerVersion: '1.24.0', ...flags }, session as never);
   return printed.join('\n');
 }
 

@@ -7,7 +7,7 @@ import { statementResults } from '../../../src/features/history/record/failing-s
 import { entriesIn } from '../../../src/features/history/record/log-entries.ts';
 import { withOwners } from '../../../src/features/history/record/session-owners.ts';
 import { parseRefusal } from '../../../src/features/history/refusals.ts';
-import { forgeablePrefix } from '../../../src/postgres/access/logs/forged-lines.ts';
+import { forgeablePrefix } from '../../../src/postgres/access/conf/log-prefix.ts';
 import { messagesIn } from '../../../src/postgres/access/logs/log-messages.ts';
 import { troubleFrom } from '../../../src/postgres/observe/health/server-trouble.ts';
 

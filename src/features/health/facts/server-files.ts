@@ -106,8 +106,6 @@ async function unusableTlsFiles(settings: Settings, dataDir: string, conf: strin
   for (const [name, usual] of Object.entries(TLS_FILES)) {
     const { value = usual, file = settings.get('ssl')?.file ?? conf } = settings.get(name) ?? {};
     const path = resolve(dataDir, value);
-    const problem = name === 'ssl_key_file' && value !== '' ? await keyProblem(path, dataDir) : undefined;
-    if (problem !== undefined) mistakes.push({ file: path, problem });
     // The server may be allowed into a directory that is closed to this process.
     if (value === '' || (await exists(path).catch(() => true))) continue;
     mistakes.push(
@@ -116,7 +114,13 @@ async function unusableTlsFiles(settings: Settings, dataDir: string, conf: strin
         : { file, problem: `ssl is on, but ${name} names "${path}", which does not exist` },
     );
   }
-  return mistakes;
+  return [...mistakes, ...(await refusedKey(settings, dataDir))];
+}
+
+async function refusedKey(settings: Settings, dataDir: string): Promise<readonly FileMistake[]> {
+  const file = resolve(dataDir, settings.get('ssl_key_file')?.value ?? TLS_FILES.ssl_key_file);
+  const problem = await keyProblem(file, dataDir);
+  return problem === undefined ? [] : [{ file, problem }];
 }
 
 /** PostgreSQL runs as the owner of its data directory. It takes a private key of that account, or one of root that a group can read. */

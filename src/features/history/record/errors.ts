@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Catalog } from '../../../postgres/access/logs/catalogs.ts';
-import { forgeablePrefix } from '../../../postgres/access/logs/forged-lines.ts';
+import { forgeablePrefix } from '../../../postgres/access/conf/log-prefix.ts';
 import { collectorFile, LogTail } from '../../../postgres/access/logs/log-files.ts';
 import { Translator } from '../../../postgres/access/logs/translator.ts';
 import { hasQuotedSecret } from '../../../postgres/access/sql/statement-strings.ts';
@@ -130,7 +130,7 @@ export function errorTranslator(catalog: Catalog | undefined): Translator | unde
 
 /** Counts the applications' errors, and crashes. */
 export function errorsIn(entries: readonly LogEntry[], agentRoles: readonly string[]): LoggedErrors {
-  return merged(entries.map((entry) => errorIn(entry, agentRoles)));
+  return merged(entries.filter(isTrusted).map((entry) => errorIn(entry, agentRoles)));
 }
 
 function merged(all: readonly Partial<LoggedErrors>[]): LoggedErrors {
@@ -141,7 +141,6 @@ function merged(all: readonly Partial<LoggedErrors>[]): LoggedErrors {
 
 function errorIn(entry: LogEntry, agentRoles: readonly string[]): Partial<LoggedErrors> {
   const message = entry.text.slice(0, MESSAGE_CHARS).replace(/ at character \d+$/, '');
-  if (entry.mayBeForged === true && !isRefusal(entry, message)) return {};
   const isRaised = RAISED.test(entry.context?.slice(0, MESSAGE_CHARS) ?? '');
   if (!SEVERITIES.has(entry.severity)) return !isRaised && isCrash(entry, message) ? { errors: { crash: 1 } } : {};
   if (IGNORED.test(withoutQuoted(message)) || isOwnEntry(entry, agentRoles)) return {};
@@ -150,8 +149,10 @@ function errorIn(entry: LogEntry, agentRoles: readonly string[]): Partial<Logged
   return hadNoRequest(entry, message) ? {} : failedRequest(entry, isRaised ? '' : message);
 }
 
-/** A stranger can cause these anyway. They are short, so with some prefixes two in a row look like one forged line. */
-function isRefusal({ severity }: LogEntry, message: string): boolean {
+/** A stranger can cause a refusal anyway. Refusals are short, so with some prefixes two in a row look like one forged line. */
+function isTrusted({ severity, text, mayBeForged = false }: LogEntry): boolean {
+  if (!mayBeForged) return true;
+  const message = text.slice(0, MESSAGE_CHARS);
   return severity === 'FATAL' && (refusalReason(message) !== undefined || errorKindOf(message) === 'connections');
 }
 

@@ -77,6 +77,11 @@ function fromJson(line: string): readonly LogEntry[] {
   ];
 }
 
+/** A short statement can look forged, so it counts, but it does not replace an earlier one. */
+function withPart(entry: LogEntry, part: 'statement' | 'context', text: string, mayBeForged: boolean): LogEntry {
+  return mayBeForged && entry[part] !== undefined ? entry : { ...entry, [part]: text };
+}
+
 function sessionOf(prefix: string): Partial<LogEntry> {
   return { ...sessionInPrefix(prefix), client: clientInPrefix(prefix), pid: pidInPrefix(prefix) };
 }
@@ -90,9 +95,7 @@ function plainEntries(log: string, translator: Translator | undefined, forgeable
       entries.push(isAmbiguous ? undefined : { severity, text, mayBeForged, ...sessionOf(prefix) });
     else if (!isAmbiguous && (label === 'STATEMENT' || label === 'CONTEXT')) {
       const last = entries.pop();
-      const part = label === 'STATEMENT' ? 'statement' : 'context';
-      // A short statement can look forged, so it counts, but it does not replace an earlier one.
-      entries.push(last === undefined || (mayBeForged && last[part] !== undefined) ? last : { ...last, [part]: text });
+      entries.push(last && withPart(last, label === 'STATEMENT' ? 'statement' : 'context', text, mayBeForged));
     }
   }
   return entries.filter((entry) => entry !== undefined);

@@ -1,8 +1,5 @@
 // Finds the lines of a plain log that a client may have written without logging in. PostgreSQL copies the names of the user and the
 // database into a prefix with %u or %d, including their line breaks. The server's real message always follows those names.
-import { join, resolve } from 'node:path';
-import { readIfPresent } from '../../../system/write-file.ts';
-import { inEffect, readSettings } from '../conf/read-settings.ts';
 import { READ_BYTES_MAX } from './log-files.ts';
 
 /** Offsets in the text. `end` is the start of the line that has the real message. */
@@ -39,17 +36,8 @@ const ESCAPES: Readonly<Record<string, string>> = {
   '%': '%',
 };
 
-/** The server's log_line_prefix according to its files, if it has a name. Never rejects. */
-export async function forgeablePrefix(dataDir: string): Promise<string | undefined> {
-  try {
-    const options = await readIfPresent(join(dataDir, 'postmaster.opts'));
-    const conf = /config[-_]file=([^"]+)"/.exec(options ?? '')?.[1] ?? 'postgresql.conf';
-    const files = [conf, 'postgresql.auto.conf'].map((name) => readSettings(resolve(dataDir, name)));
-    const prefix = inEffect((await Promise.all(files)).flat()).get('log_line_prefix')?.value ?? '';
-    return partsOf(prefix).some((part) => NAME_ESCAPE.test(part)) ? prefix : undefined;
-  } catch {
-    return undefined;
-  }
+export function hasNames(prefix: string): boolean {
+  return partsOf(prefix).some((part) => NAME_ESCAPE.test(part));
 }
 
 /** `text` starts with a line. A line that starts within a span may be a part of a client's name. */

@@ -73,13 +73,16 @@ export function pidInPrefix(prefix: string): number | undefined {
   return pid === undefined ? undefined : Number(pid);
 }
 
+function addressIn(prefix: string): string | undefined {
+  if (prefix.includes(LOCAL)) return LOCAL;
+  return prefix.split(/[\s,=()[\]]/).findLast((word) => /[.:]/.test(word) && isIP(word) !== 0);
+}
+
 /** It understands `%u@%d`, as on Debian, and `user=%u`, `db=%d`, `%h` and `%r`. */
 export function sessionInPrefix(prefix: string): LoggedSession {
   const [, user] = /\buser=([^\s,[\]]*)/.exec(prefix) ?? [];
   const [, database] = /\bdb=([^\s,[\]]*)/.exec(prefix) ?? [];
-  const address = prefix.includes(LOCAL)
-    ? LOCAL
-    : prefix.split(/[\s,=()[\]]/).findLast((word) => /[.:]/.test(word) && isIP(word) !== 0);
+  const address = addressIn(prefix);
   if (user !== undefined && database !== undefined)
     return { user: user || undefined, database: database || undefined, address };
   // A user's name may be an email address, so the last @ is the separator.

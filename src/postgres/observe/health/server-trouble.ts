@@ -5,7 +5,7 @@ import { OneAtATime } from '../../../system/one-at-a-time.ts';
 import type { Binaries } from '../../access/programs/binaries.ts';
 import type { DirectoryFacts } from '../../disk/protocol.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
-import { forgeablePrefix } from '../../access/logs/forged-lines.ts';
+import { forgeablePrefix } from '../../access/conf/log-prefix.ts';
 import { collectorFile, LogTail } from '../../access/logs/log-files.ts';
 import { type LogMessage, messagesIn } from '../../access/logs/log-messages.ts';
 import { relayedMessage } from '../../access/logs/plain-line.ts';
