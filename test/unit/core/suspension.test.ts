@@ -110,6 +110,10 @@ describe('a suspended postmaster', () => {
   test.each([
     ['the last renewal was before the suspension', { lease: { ...LEASE, confirmedMs: NOW_MS - 3_000 } }],
     ['a new agent has not renewed the lease yet', {}],
+    [
+      'its standby has voted before the renewal',
+      { lease: renewed, cluster: { ...cluster(), votes: [{ name: 'b', term: 10 }] } },
+    ],
     ['the agent should shut down', { requests: [{ kind: 'shutdown', id: 1 }] }],
     ['the agent should hand over to a new one', { requests: [{ kind: 'upgrade', id: 1 }] }],
   ])('is left alone while %s', (_, more) => {

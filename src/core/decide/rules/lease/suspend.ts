@@ -1,19 +1,29 @@
 // A cancel request ends a commit's wait for a standby, and the client sees success. The request is a new connection, so a cut-off
 // primary suspends its postmaster. The kernel queues connections meanwhile, and resuming delivers them (docs/availability/fencing.md).
 import { HA_ERRORS } from '../../../../errors/ha.ts';
+import { containsName, currentVotes } from '../../../election/sync-set.ts';
 import { jobHas } from '../../../model/job-kinds.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import { asWarning, type Ruling } from '../../context/ruling.ts';
 import { areCommitsCutOff, isIsolatedNow } from '../../questions/lease/isolation.ts';
 
-function whyResume({ held, leader, me, paused, mayWrite }: Context, sinceMs: number): string | undefined {
+/** A renewal does not stop a takeover that has its votes. The voters withdraw them once they see the renewal. */
+function hasVotesAgainst({ view }: Context): boolean {
+  if (view === undefined) return false;
+  const { voters, quorum } = view.sync.value;
+  return currentVotes(view).filter(({ name }) => containsName(voters, name)).length > quorum;
+}
+
+function whyResume(ctx: Context, sinceMs: number): string | undefined {
+  const { held, leader, me, paused, mayWrite } = ctx;
   if (!mayWrite) return 'it accepts no writes';
   // The queued cancel requests would acknowledge commits that the new leader lacks, so F30 kills the server as it is.
   if (leader !== undefined && leader.name !== me) return undefined;
   // The guard is about to be disarmed, and no deadline would end the suspension.
   if (paused) return 'the cluster is in maintenance mode';
-  return (held?.confirmedMs ?? -Infinity) > sinceMs ? 'this member is still the leader' : undefined;
+  const isConfirmed = (held?.confirmedMs ?? -Infinity) > sinceMs;
+  return isConfirmed && !hasVotesAgainst(ctx) ? 'this member is still the leader' : undefined;
 }
 
 /** Rule F02. */
