@@ -84,6 +84,11 @@ export const REBUILD_ERRORS = {
       '{repository} already has backups of {found}, and the cluster file does not say whether they are encrypted',
     hint: 'add a passphrase or "encrypt: false" to the backup section; to restore those backups, also add --from-backup',
   }),
+  passphraseDropped: defineError({
+    code: 'KN2725',
+    message: "the backups are encrypted with the generated passphrase, and a repository's encryption cannot change",
+    hint: 'remove "encrypt: false" from the backup section, or name another repository',
+  }),
   nodeFailed: defineError({
     code: 'KN2720',
     message: '{host} could not {work}: {detail}',

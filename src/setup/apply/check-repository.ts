@@ -55,7 +55,7 @@ async function testRepository(request: Request, { deadline }: CallContext): Prom
   }
 }
 
-/** The first repository that has stanzas, and their names. */
+/** The first repository that has this cluster's stanza. Each stanza has its own encryption, so those of other clusters do not matter. */
 export const FIND_STANZAS = defineCall({
   name: 'list the backups in the repository',
   user: 'postgres',
@@ -66,7 +66,7 @@ export const FIND_STANZAS = defineCall({
         const stanza = stanzaOf(settings, cluster);
         const repository = await writeRepository({ settings, stanza, dir }, undefined, deadline);
         const names = linesOf(await runPgBackRest(repository, { command: 'repo-ls', args: ['backup'], deadline }));
-        if (names.length > 0) return { repository: repository.location, found: names.join(', ') };
+        if (names.includes(stanza)) return { repository: repository.location, found: stanza };
       }
       return undefined;
     } finally {

@@ -1,10 +1,13 @@
 // The firewall and the backups' passphrase that a cluster gets if its file says nothing about them. Only a new cluster gets them, so the
 // secrets directory and the hosts tell which clusters have them.
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
+import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
 import { generatePassword } from '../../postgres/access/sql/password-verifier.ts';
+import { Refusal } from '../../system/refusal.ts';
 import { storedFile } from '../../system/stored-file.ts';
 import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
 import { mapAt, type Path, valueAt, withValue } from '../cluster-file/setting-paths.ts';
@@ -23,6 +26,7 @@ const DEFAULTS = storedFile({
 /** Every directory that has been applied or rendered has it. */
 const ALWAYS_GENERATED = 'pgbouncer.password';
 const REPOSITORIES: readonly Path[] = [[], ['second']];
+const PLACE_KEYS = ['repository', 'subdirectory', 'stanza'];
 
 /** The secrets to add for a new cluster. `hosts` are those that were seen, including those that leave. */
 export function newClusterSecrets(spec: ClusterSpec, hosts: readonly LeavingHost[], stored: Secrets): Secrets {
@@ -70,7 +74,7 @@ export function impliedProtectionNotes(spec: ClusterSpec, dir: string): readonly
       `The backups are encrypted with ${dir}/${GENERATED_PASSPHRASE}. Keep a copy of it away from the cluster: no backup can be restored without it. For unencrypted backups, set backup.encrypt to false before the first apply.`,
     spec.firewall !== undefined &&
       !spec.statesFirewall &&
-      'The firewall opens the cluster\'s ports only to its own hosts and its clients. Add operators and monitoring to firewall.admins, or set "firewall: false".',
+      'The firewall opens the cluster\'s ports only to its own hosts and its clients. Add operators and monitoring to firewall.admins, or set "firewall: false". Once the file has a firewall section, the networks in postgresql.pg_hba must be in allowed_clients too.',
   ].filter((note) => note !== false);
 }
 
@@ -80,10 +84,37 @@ function isNew(spec: ClusterSpec, hosts: readonly LeavingHost[], isDirectoryNew:
   return spec.adopt === undefined && isBare && (isDirectoryNew || hosts.length >= spec.hosts.length);
 }
 
-/** The repositories for which the file neither names a passphrase nor sets `encrypt`. The second follows the first. */
+function namesNoPassphrase(repository: JsonRecord): boolean {
+  return ['passphrase', 'passphrase_file'].every((key) => (repository[key] ?? null) === null);
+}
+
+/** Throws Refusal if the nodes would lose the generated passphrase of a repository that they go on using. */
+export function assertKeepsPassphrase(
+  { backup = {} }: ClusterSpec,
+  hosts: readonly LeavingHost[],
+  secrets: Secrets,
+): void {
+  const generated = secretLine(secrets, GENERATED_PASSPHRASE);
+  const losesIt = (host: LeavingHost, path: Path): boolean => {
+    const wanted = mapAt(backup, path);
+    const applied = mapAt(keptFile(host) ?? {}, ['backup', ...path]);
+    const isUsed = valueAt(backupOn(host), [...path, 'passphrase']) === generated;
+    return (
+      isUsed && namesNoPassphrase(wanted) && PLACE_KEYS.every((key) => isDeepStrictEqual(wanted[key], applied[key]))
+    );
+  };
+  if (hosts.some((host) => REPOSITORIES.some((path) => losesIt(host, path))))
+    throw new Refusal(REBUILD_ERRORS.passphraseDropped());
+}
+
+function backupOn({ facts }: LeavingHost): JsonRecord {
+  return mapAt(memberConfig(facts) ?? {}, ['kornak', 'backup']);
+}
+
+/** The repositories for which the file neither names a passphrase nor turns `encrypt` off. The second follows the first. */
 function silentRepositories(backup: JsonRecord = {}): readonly Path[] {
   const isSilent = (path: Path): boolean =>
-    ['passphrase', 'passphrase_file', 'encrypt'].every((key) => (mapAt(backup, path)[key] ?? null) === null);
+    namesNoPassphrase(mapAt(backup, path)) && booleanFromWord(mapAt(backup, path)['encrypt']) !== false;
   const exists = (path: Path): boolean => isRecord(valueAt(backup, [...path, 'repository']));
   return isSilent([]) ? REPOSITORIES.filter((path) => exists(path) && isSilent(path)) : [];
 }
@@ -96,7 +127,6 @@ function keptFile({ facts }: LeavingHost): JsonRecord | undefined {
 /** Once nodes take backups, they decide, because a repository's encryption cannot change. */
 function usesGeneratedPassphrase(hosts: readonly LeavingHost[], secrets: Secrets): boolean {
   const stored = secretLine(secrets, GENERATED_PASSPHRASE);
-  const backupOn = ({ facts }: LeavingHost): JsonRecord => mapAt(memberConfig(facts) ?? {}, ['kornak', 'backup']);
   const nodes = hosts.filter((host) => Object.keys(backupOn(host)).length > 0);
   if (nodes.length === 0) return stored !== '';
   return nodes.some((node) => {

@@ -15,7 +15,12 @@ import { completeSecrets } from '../credentials/complete-secrets.ts';
 import { secretLine, type Secrets } from '../render/secrets.ts';
 import { knownHosts, secretsDirOf } from '../credentials/directory.ts';
 import { recoverSecrets } from '../credentials/from-hosts.ts';
-import { impliedProtectionNotes, newClusterSecrets, withImpliedProtection } from '../credentials/implied-protection.ts';
+import {
+  assertKeepsPassphrase,
+  impliedProtectionNotes,
+  newClusterSecrets,
+  withImpliedProtection,
+} from '../credentials/implied-protection.ts';
 import { reconcileSecrets } from '../credentials/history.ts';
 import { newerOnHosts, withAppliedRevisions } from '../credentials/revisions.ts';
 import { loadSecrets } from '../credentials/store.ts';
@@ -129,6 +134,7 @@ async function survey(
   );
   const added = newClusterSecrets(written, [...hosts, ...leaving], stored);
   const spec = withImpliedProtection(written, [...hosts, ...leaving], new Map([...stored, ...added]));
+  assertKeepsPassphrase(spec, hosts, stored);
   const observer = { ...given, spec };
   checkRecovery([...hosts, ...leaving]);
   checkOwnVersion([...hosts, ...leaving], options);

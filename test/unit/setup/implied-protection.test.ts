@@ -4,6 +4,7 @@ import type { ClusterSpec } from '../../../src/setup/cluster-file/cluster-spec.t
 import { decodeClusterText } from '../../../src/setup/cluster-file/read-cluster-file.ts';
 import { recoverSecrets } from '../../../src/setup/credentials/from-hosts.ts';
 import {
+  assertKeepsPassphrase,
   GENERATED_PASSPHRASE,
   newClusterSecrets,
   withImpliedProtection,
@@ -86,6 +87,18 @@ describe('a cluster that got both', () => {
     expect(recoverSecrets(next.secrets, next.spec, seen.hosts).get(GENERATED_PASSPHRASE)).toBe(
       secrets.get(GENERATED_PASSPHRASE),
     );
+  });
+
+  test('keeps its passphrase if the file then asks for encryption', () => {
+    expect(protections(fileWith(backupWith('encrypt: true')), seen.hosts, secrets)).toBe('firewall and encryption');
+  });
+
+  test('can turn off encryption only with another repository', () => {
+    const check = (text: string) => () =>
+      assertKeepsPassphrase(resolve(fileWith(text), seen.hosts, secrets).spec, seen.hosts, secrets);
+    expect(check(backupWith('encrypt: false'))).toThrow(/encryption cannot change/);
+    for (const text of [backupWith(), '', 'backup: {repository: {path: /c}, encrypt: false}'])
+      expect(check(text)).not.toThrow();
   });
 
   test('is rebuilt with its passphrase', () => {
