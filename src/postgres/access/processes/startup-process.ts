@@ -73,8 +73,10 @@ export interface SegmentRequest {
 export function segmentRequestOf(startupPid: number): SegmentRequest | undefined {
   const startup = readProcess(startupPid);
   const [process] = startup === undefined ? [] : childrenOf(startup, () => true);
-  const segment = process && /\b[0-9A-F]{24}\b/.exec(titleOf(process.pid))?.[0];
-  return process === undefined || segment === undefined ? undefined : { segment, process };
+  if (process === undefined) return undefined;
+  // With %r, the command names a second segment, and nothing shows which one it fetches.
+  const [segment, other] = new Set(titleOf(process.pid).match(/\b[0-9A-F]{24}\b/g));
+  return segment === undefined || other !== undefined ? undefined : { segment, process };
 }
 
 /** Kills the pgBackRest that Kornak's `restore_command` is waiting for. The script around it then reports a miss. */
