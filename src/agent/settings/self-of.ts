@@ -50,7 +50,11 @@ function configured(outcome: Outcome) {
 
 /** Synchronous mode would replace a `synchronous_standby_names` that the user has chosen. */
 function leavesSynchronousMode({ kornak, postgresql, bootstrap }: Outcome['config']): boolean {
-  const names = Object.keys({ ...bootstrap?.dynamic.parameters, ...postgresql.parameters });
+  const names = Object.keys({
+    ...bootstrap?.dynamic.parameters,
+    ...postgresql.parameters,
+    ...postgresql.byRole.primary.parameters,
+  });
   return !kornak.isSynchronousByDefault || names.some((name) => name.toLowerCase() === 'synchronous_standby_names');
 }
 

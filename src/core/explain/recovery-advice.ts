@@ -21,21 +21,36 @@ export function awaitsManualFailover(data: MemberData | undefined): boolean {
 
 /** Undefined if an intact primary is running, if etcd is unreachable, or if no member that answered has data. */
 export function recoveryAdvice(
-  { winner, fallback, tagged, unseen, rivals = [] }: RecoveryPlan,
+  plan: RecoveryPlan,
   all: readonly RecoveryFacts[],
   view: ClusterView | undefined,
 ): RecoveryAdvice | undefined {
   if (view === undefined) return undefined;
+  const chosen = all.find(({ name }) => name === (plan.winner ?? plan.fallback?.name));
+  return manualAdvice(plan, chosen, view) ?? usualAdvice(plan, chosen, view);
+}
+
+function manualAdvice(
+  { rivals = [], unseen }: RecoveryPlan,
+  chosen: RecoveryFacts | undefined,
+  view: ClusterView,
+): RecoveryAdvice | undefined {
   // Unlike a failover, pg_ctl does not check that no other primary runs.
-  const isVacant = view.leader === undefined && unguardedLeaderOf(view) === undefined;
-  if (rivals[0] !== undefined) return isVacant ? { kind: 'compare', member: rivals[0] } : undefined;
-  const chosen = all.find(({ name }) => name === (winner ?? fallback?.name));
+  if (view.leader !== undefined || unguardedLeaderOf(view) !== undefined || unseen !== undefined) return undefined;
+  if (rivals[0] !== undefined) return { kind: 'compare', member: rivals[0] };
+  return chosen?.promoteCommand === undefined ? undefined : { kind: 'open', member: chosen.name };
+}
+
+function usualAdvice(
+  { tagged, unseen }: RecoveryPlan,
+  chosen: RecoveryFacts | undefined,
+  view: ClusterView,
+): RecoveryAdvice | undefined {
   // A leader that has not answered may be serving.
   if (chosen === undefined)
     return tagged && view.leader === undefined ? { kind: 'untag', member: tagged.name } : undefined;
   const { name: member, server } = chosen;
   if (server === 'primary' && tagged !== undefined) return { kind: 'untag', member: tagged.name };
-  if (chosen.promoteCommand !== undefined && isVacant && unseen === undefined) return { kind: 'open', member };
   if (needsStart(chosen, view)) return { kind: 'start', member };
   return view.leader === undefined ? { kind: unseen === undefined ? 'promote' : 'await', member } : undefined;
 }

@@ -1,4 +1,6 @@
 // The steps that change the cluster as a whole: its settings, databases and users.
+import type { JsonRecord } from '../../core/basics/json-record.ts';
+import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { identifier } from '../../core/model/sql-quote.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { groupName, GROUPS } from '../../features/admin/roles/groups.ts';
@@ -125,9 +127,12 @@ export function cleanupActions(
   if (cluster?.config === undefined) return [];
   return [
     ...names.map((name) => ({ kind: 'forgetMember', name }) as const),
-    ...(names.length === 0
-      ? []
-      : [{ kind: 'dropSlots', names, slotsTtl: cluster.config['member_slots_ttl'] } as const]),
+    ...(names.length === 0 ? [] : [{ kind: 'dropSlots', names, slotsTtl: validSlotsTtl(cluster.config) } as const]),
     ...lost.map((name) => ({ kind: 'forgetProxy', name }) as const),
   ];
+}
+
+/** An invalid value could not be written back, and the agents do not use it. */
+function validSlotsTtl({ member_slots_ttl: stored }: JsonRecord): unknown {
+  return decodeDynamicConfig({ member_slots_ttl: stored }).problems.length === 0 ? stored : undefined;
 }

@@ -39,7 +39,7 @@ function advice(asked: TestMember, count: number): Promise<Map<string, string>> 
   const ask = async () => {
     const { stdout } = await asked.ctl('recover', '--plan');
     const found = [...stdout.matchAll(/To promote (\S+) now, run this on its machine.*?: (.+)/g)];
-    return found.length === count && new Map(found.map(([, name, command]) => [name!, command!]));
+    return found.length === count && new Map(found.map(([, name = '', command = '']) => [name, command]));
   };
   return until('the plan has commands', ask, 120_000);
 }
@@ -57,8 +57,9 @@ function type(command: string | undefined): Promise<string> {
 test('the plan names the synchronous standby, and its command loses nothing', async () => {
   const cluster = await ownCluster({ dcs: { synchronous_mode: true } });
   const { standbys, writer } = await loseThePrimary(cluster, 1);
-  const [command] = (await advice(standbys[0]!, 1)).values();
-  expect((await standbys[0]!.ctl('recover', '--plan')).stdout).toContain('Safe candidate');
+  const [asked] = standbys as [TestMember];
+  const [command] = (await advice(asked, 1)).values();
+  expect((await asked.ctl('recover', '--plan')).stdout).toContain('Safe candidate');
   await type(command);
   await writer.acknowledges(90_000);
   expect(await writer.lost()).toEqual([]);

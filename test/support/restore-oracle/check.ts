@@ -115,12 +115,10 @@ async function referenceOf({ server }: LoginServer, { probes }: Script): Promise
 /** If the dump's obstacle stops it, this adds the option that the error gives. */
 async function restore({ lab, source }: Trial, request: DumpRestoreRequest): Promise<Partial<DumpRestored>> {
   const attempt = (body: DumpRestoreRequest): Promise<Partial<DumpRestored>> =>
-    lab
-      .restore(body)
-      .catch((error: unknown) => ({
-        notes: doubtsIn(error),
-        table: / as table (.*) in database /.exec(errorText(error))?.[1] ?? null,
-      }));
+    lab.restore(body).catch((error: unknown) => ({
+      notes: doubtsIn(error),
+      table: / as table (.*) in database /.exec(errorText(error))?.[1] ?? null,
+    }));
   try {
     return await attempt({ ...source, ...request });
   } catch (error) {

@@ -103,6 +103,10 @@ function bringBackText(cluster: string, candidate: string, unseen: readonly stri
   ].join('\n');
 }
 
+/** pg_ctl takes no lock, and the server accepts writes without a standby until its agent notices. */
+const BEFORE_PG_CTL =
+  'First make sure that the former primary stays off, and stop any client that connects to PostgreSQL without the proxies.';
+
 function promotionLine({ cluster, facts }: Found, member: string): string {
   const command = facts.find(({ name }) => name === member)?.promoteCommand;
   return command === undefined
@@ -114,6 +118,7 @@ function comparisonText(found: Found, rivals: readonly string[]): string {
   return [
     `Find where the WAL ends on each of ${rivals.join(', ')}, and promote only the member with the highest position.`,
     'If the table says "at least", use the last position that PostgreSQL has logged there, as in "invalid record length at 0/5001A28".',
+    BEFORE_PG_CTL,
     ...rivals.map((name) => promotionLine(found, name)),
   ].join('\n');
 }
@@ -122,7 +127,7 @@ function adviceText(found: Found, { kind, member }: RecoveryAdvice): string {
   const { cluster, facts, plan } = found;
   if (kind === 'compare') return comparisonText(found, plan.rivals ?? []);
   if (kind === 'open')
-    return `${member} has replayed its WAL but accepts no connections, so it cannot be elected.\n${promotionLine(found, member)}`;
+    return `${member} has replayed its WAL but accepts no connections, so it cannot be elected.\n${BEFORE_PG_CTL}\n${promotionLine(found, member)}`;
   if (kind === 'await') return bringBackText(cluster, member, plan.unseen ?? []);
   if (kind === 'promote') return promotionLine(found, member);
   const again = 'If the cluster then has no primary, run this command again.';
