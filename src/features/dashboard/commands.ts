@@ -15,8 +15,10 @@ export const dashboardCommand = command('dashboard [cluster]', {
       parse: portFrom,
     },
     '--operator': 'allow actions with the printed login',
-    '--endpoints-file <path>':
-      "a copy of a node's /etc/kornak/endpoints.json, from which the Connect page takes the proxies",
+    '--endpoints-file <path>': {
+      help: "a copy of a node's /etc/kornak/endpoints.json, from which the Connect page takes the proxies",
+      path: 'input',
+    },
     ...MEMBER_URL,
   },
 }).run(

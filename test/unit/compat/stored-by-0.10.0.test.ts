@@ -70,7 +70,7 @@ test('the record of an unfinished import is not refused', async () => {
 
 test('a staging copy has the comment by which a later restore recognizes it', () => {
   const source = { database: 'shop', stored: { dumped: { oid: '16387' } } };
-  expect(markStatements({ database: 'staging', source, access: { isOwn: false } } as never)).toEqual([
+  expect(markStatements({ database: 'staging', source, access: { isOwn: false }, request: {} } as never)).toEqual([
     stored.stagingMark,
   ]);
 });

@@ -226,7 +226,7 @@ it('lists the most urgent finding first, and prints names as plain text and as o
   expect(report.findings.map(({ severity }) => severity)).toEqual(['critical', 'warning']);
   const lines = reportLines(report);
   expect(lines.join('')).not.toMatch(/\p{Cc}/u);
-  expect(lines).toContain(String.raw`    kornakctl logs c --member 'x; reboot\u001b[2J' --since 10m`);
+  expect(lines).toContain(String.raw`    kornakctl logs c --member $'x; reboot\033[2J' --since 10m`);
 });
 
 describe('commands from a hint', () => {

@@ -62,11 +62,14 @@ describe('the plan of an update', () => {
 
   it.each<Partial<KornakCapabilities>>([
     { concerns: [{ kind: 'library', detail: 'postgis' }] },
-    { unfit: 'full' },
     { replayStall: 'delayed' },
   ])('avoids a successor that reports %j', (facts) => {
     const steps = planOf(reporting(facts)).stages.at(-1)?.steps;
     expect(steps?.find(({ kind }) => kind === 'switchover')).toMatchObject({ candidates: ['n2'] });
+  });
+
+  it('refuses to stop the only standby that can confirm commits', () => {
+    expect(() => planOf(reporting({ unfit: 'full' }))).toThrow(/commits would wait for a synchronous standby/);
   });
 
   it('refuses while a replica could not reconnect', () => {

@@ -39,6 +39,7 @@ describe('an empty document gives the defaults', () => {
       failoverOnCrash: true,
       reindexOnCollationChange: true,
       replaceSlowStandby: false,
+      requireStandby: false,
       memberSlotsTtlMs: 1_800_000,
       permanentSlots: {},
       ignoreSlots: [],
