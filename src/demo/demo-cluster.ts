@@ -9,6 +9,7 @@ import { DemoDashboard } from './demo-dashboard.ts';
 import { configFileOf, type DemoHome, logFileOf } from './demo-home.ts';
 import { DemoProxies, endpointsFileOf } from './demo-proxies.ts';
 import { etcdPasswordOf } from './demo-record.ts';
+import { peerSocketDir } from './peer-sockets.ts';
 import { lastLinesOf } from './file-tail.ts';
 import { DemoMember } from './member.ts';
 import type { ProcessId } from '../local/process/processes.ts';
@@ -56,6 +57,7 @@ export class DemoCluster {
     this.#etcd = new EtcdCluster(path, record.ports.etcd, {
       flags,
       password: etcdPasswordOf(record.passwords),
+      socketDir: peerSocketDir(path),
       onStart,
     });
     this.members = members.map(

@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { peerSocketDir } from '../../src/demo/peer-sockets.ts';
 import { EtcdCluster, loopbackEtcdAddresses } from '../../src/local/etcd/etcd-cluster.ts';
 import { freePorts } from '../../src/local/network/ports.ts';
 import { PACKAGE_ROOT } from '../../src/local/paths.ts';
@@ -29,15 +30,29 @@ test("the demo's etcd needs its password, also with data from a run without one,
   const dir = temporaryDir();
   const addresses = await loopbackEtcdAddresses(3);
   const open = new EtcdCluster(dir, addresses);
-  const closed = new EtcdCluster(dir, addresses, { password: PASSWORD });
-  onTestFinished(async () => void (await Promise.all([open.stop(), closed.stop()])));
+  onTestFinished(() => open.stop());
   await open.heal();
   await etcdctl(open.endpoints.join(','), 'put', 'key', 'kept');
   await open.stop();
+  const closed = new EtcdCluster(dir, addresses, { password: PASSWORD, socketDir: peerSocketDir(dir) });
+  onTestFinished(() => closed.stop());
   for (let start = 0; start < 2; start += 1) {
     await closed.heal();
     for (const endpoint of closed.endpoints) await expectClosed(endpoint);
     await closed.stop();
+  }
+}, 90_000);
+
+test("a new demo's etcd has no peer ports, also after a restart", async () => {
+  const dir = temporaryDir();
+  const addresses = await loopbackEtcdAddresses(3);
+  for (let start = 0; start < 2; start += 1) {
+    const etcd = new EtcdCluster(dir, addresses, { password: PASSWORD, socketDir: peerSocketDir(dir) });
+    onTestFinished(() => etcd.stop());
+    await etcd.heal();
+    for (const { peer } of addresses)
+      await expect(fetch(`http://127.0.0.1:${peer}/members`)).rejects.toThrow('fetch failed');
+    await etcd.stop();
   }
 }, 90_000);
 

@@ -28,6 +28,8 @@ export interface EtcdOptions {
   readonly isServing?: (endpoint: string) => Promise<boolean>;
   /** Turns authentication on, with this password for the root user. It must be random, because its hash is a cheap one. */
   readonly password?: string;
+  /** The members reach one another through sockets in this directory instead of ports, which a password does not protect. */
+  readonly socketDir?: string | undefined;
   readonly onStart?: (program: Program) => void;
 }
 
@@ -42,9 +44,10 @@ export class EtcdCluster {
 
   /** Member N keeps its data in `dir/etcd-N` and logs to `dir/etcd-N.log`. Nothing runs until `heal` is called. */
   constructor(dir: string, addresses: readonly EtcdAddress[], options: EtcdOptions = {}) {
-    const { protocol = 'http', onStart } = options;
+    const { protocol = 'http', socketDir, onStart } = options;
+    const peerScheme = socketDir === undefined ? 'http' : 'unix';
     const nameOf = (index: number): string => `etcd-${index + 1}`;
-    const peerUrl = ({ host = LOOPBACK_HOST, peer }: EtcdAddress): string => `http://${host.address}:${peer}`;
+    const peerUrl = ({ host = LOOPBACK_HOST, peer }: EtcdAddress): string => `${peerScheme}://${host.address}:${peer}`;
     this.members = addresses.map((address, index) => {
       const { host = LOOPBACK_HOST, client } = address;
       const name = nameOf(index);
@@ -63,7 +66,15 @@ export class EtcdCluster {
         ...(options.password !== undefined && { 'bcrypt-cost': '4' }),
         ...options.flags,
       };
-      return new EtcdMember({ host, endpoint, controlEndpoint, flags, logFile: join(dir, `${name}.log`), onStart });
+      return new EtcdMember({
+        host,
+        endpoint,
+        controlEndpoint,
+        flags,
+        logFile: join(dir, `${name}.log`),
+        socketDir,
+        onStart,
+      });
     });
     this.endpoints = this.members.map(({ endpoint }) => endpoint);
     this.#isServing = options.isServing;

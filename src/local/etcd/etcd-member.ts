@@ -10,6 +10,8 @@ export interface EtcdMemberOptions {
   /** Without the leading dashes. */
   readonly flags: Readonly<Record<string, string>>;
   readonly logFile: string;
+  /** Where etcd keeps the sockets of its `unix://` URLs. */
+  readonly socketDir?: string | undefined;
   readonly onStart?: ((program: Program) => void) | undefined;
 }
 
@@ -36,9 +38,13 @@ export class EtcdMember {
   /** Starts it with the data it had. Does nothing if it is running. */
   start(): void {
     if (this.isRunning) return;
-    const { host, flags, logFile, onStart } = this.#options;
+    const { host, flags, logFile, socketDir = '/', onStart } = this.#options;
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-    this.#program = launch({ command: [...host.launchPrefix, 'etcd', ...args], logFile, orphanSignal: 'KILL' });
+    this.#program = launch({
+      command: [...host.launchPrefix, 'env', '--chdir', socketDir, 'etcd', ...args],
+      logFile,
+      orphanSignal: 'KILL',
+    });
     onStart?.(this.#program);
   }
 

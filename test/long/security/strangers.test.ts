@@ -143,8 +143,6 @@ test.skipIf(installedMissing())('the demo', LONG, async () => {
     [22_300, page('http', '/'), 'nothing', 'nothing'],
     ...[0, 1, 2].flatMap((index): Row[] => [
       [22_379 + index, etcd('http'), 'nothing', 'login'],
-      // etcd's peer ports have no login without TLS.
-      [22_679 + index, page('http', '/members'), 'nothing', 'open'],
       [25_432 + index, 'postgres', 'nothing', 'login'],
       [28_008 + index, rest('http'), 'nothing', 'login', REST_ROUTES],
     ]),
