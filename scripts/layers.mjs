@@ -20,7 +20,7 @@ export const LAYERS = {
   },
   runtime: { contents: 'The HA loop, step execution and lease renewal', imports: [...BASE], ...PURE },
   system: { contents: 'Helpers for files, processes and the operating system', imports: [...BASE] },
-  store: { contents: 'The etcd client', imports: [...BASE] },
+  store: { contents: 'The etcd client', imports: [...BASE, 'system'] },
   postgres: {
     contents: 'The PostgreSQL adapter: access to the server, observation and jobs',
     imports: [...BASE, 'system'],

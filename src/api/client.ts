@@ -1,10 +1,10 @@
 // Calls the REST API of another agent. Network errors are returned as values, for the caller to interpret.
-import { readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
 import { type ClientRequest, request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import { type Agent, request as httpsRequest } from 'node:https';
 import type { OnReadOpts } from 'node:net';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
+import { readInput, readInputSync } from '../system/read-input.ts';
 import type { Redacted } from '../core/model/redacted.ts';
 import type { Problem } from '../errors/problem.ts';
 import { causeFromHeader } from './http/cause-header.ts';
@@ -234,7 +234,7 @@ export function trust(options: ApiClientOptions): ConnectionOptions {
     trusted.get(options) ??
     buildTrust(
       options,
-      tlsPaths(options).map((path) => (path === undefined ? undefined : readFileSync(path))),
+      tlsPaths(options).map((path) => (path === undefined ? undefined : readInputSync(path))),
     )
   );
 }
@@ -243,7 +243,9 @@ export function trust(options: ApiClientOptions): ConnectionOptions {
 export async function loadTrust(options: ApiClientOptions): Promise<void> {
   buildTrust(
     options,
-    await Promise.all(tlsPaths(options).map(async (path) => (path === undefined ? undefined : readFile(path)))),
+    await Promise.all(
+      tlsPaths(options).map(async (path) => (path === undefined ? undefined : readInput(createReadStream(path), path))),
+    ),
   );
 }
 

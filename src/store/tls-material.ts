@@ -1,6 +1,7 @@
 // Reads the current contents of the TLS files.
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import { readInputSync } from '../system/read-input.ts';
 import type { TlsFiles } from './etcd-options.ts';
 
 export type TlsMaterial =
@@ -38,5 +39,5 @@ function contentsOf({ ca, defaultCa, cert, key = cert }: TlsFiles): SecureContex
 }
 
 function contentOf(path: string | undefined): Buffer | undefined {
-  return path === undefined ? undefined : readFileSync(path);
+  return path === undefined ? undefined : readInputSync(path);
 }

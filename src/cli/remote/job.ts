@@ -1,8 +1,7 @@
 // Turns a command line into what a node needs to run it.
 import { randomInt, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { createReadStream, existsSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { isAbsolute, join, resolve } from 'node:path';
 import { OPERATOR_VARIABLE, operatorName, userName } from '../../client/operator-identity.ts';
@@ -19,6 +18,7 @@ import { readSource } from '../../features/import/source/defaults.ts';
 import { secretsDirOf } from '../../setup/credentials/directory.ts';
 import { encryptedFileOf } from '../../setup/credentials/encrypted-file.ts';
 import { PATHS } from '../../setup/render/layout.ts';
+import { readInput } from '../../system/read-input.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { declarationOf, declaredOption } from '../add-command.ts';
 import { hasOption, type Invocation } from './invocation.ts';
@@ -183,7 +183,7 @@ async function addLocalPath(
 }
 
 function readScript(file: string): Promise<Buffer> {
-  return readFile(file).catch((error: unknown) => {
+  return readInput(createReadStream(file), file).catch((error: unknown) => {
     throw new Refusal(CTL_ERRORS.fileUnreadable({ file, detail: String(error) }));
   });
 }

@@ -1,18 +1,19 @@
 import { createInterface, type Interface } from 'node:readline';
-import { readFile } from 'node:fs/promises';
-import { buffer } from 'node:stream/consumers';
+import { createReadStream } from 'node:fs';
 import { isatty } from 'node:tty';
 import colours from 'picocolors';
 import { decodeText } from '../../config/yaml/decode-text.ts';
 import { oneLine, printable } from '../../core/basics/one-line.ts';
 import { ProgressLine } from '../output/progress-line.ts';
 import { Aborted } from './terminal.ts';
+import { INPUT_BYTES_MAX, InputTooLarge, readInput } from '../../system/read-input.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Terminal } from './terminal.ts';
 import { edited, paged } from './user-programs.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 
 const INVALID_ANSWERS_MAX = 10;
+const STDIN = 'standard input';
 
 /** stdin may be a pipe, because scripts answer prompts that way. */
 export class RealTerminal implements Terminal {
@@ -99,10 +100,11 @@ export class RealTerminal implements Terminal {
   }
 
   async read(file: string): Promise<string> {
-    if (file === '-') return decodeText(await this.#progress.without(() => buffer(process.stdin)));
     try {
-      return decodeText(await readFile(file));
+      if (file !== '-') return decodeText(await readInput(createReadStream(file), file));
+      return decodeText(await this.#progress.without(() => readInput(process.stdin, STDIN)));
     } catch (error) {
+      if (error instanceof InputTooLarge) throw tooLarge(error);
       throw new Refusal(
         CTL_ERRORS.fileUnreadable({ file, detail: error instanceof Error ? error.message : String(error) }),
       );
@@ -142,7 +144,7 @@ export class RealTerminal implements Terminal {
   }
 
   #typed(): AsyncIterator<string> {
-    this.#reader ??= createInterface({ input: process.stdin, terminal: false });
+    this.#reader ??= answerReader();
     return (this.#lines ??= this.#reader[Symbol.asyncIterator]());
   }
 
@@ -160,6 +162,22 @@ export class RealTerminal implements Terminal {
     output.write('\n');
     throw new Aborted(CTL_ERRORS.noInput());
   }
+}
+
+function tooLarge({ message }: InputTooLarge): Refusal {
+  return new Refusal(CTL_ERRORS.inputTooLarge({ detail: message }));
+}
+
+/** readline would keep collecting a line that never ends. */
+function answerReader(): Interface {
+  const reader = createInterface({ input: process.stdin, terminal: false });
+  let bytes = 0;
+  const count = (chunk: Buffer): void => {
+    bytes = chunk.includes('\n') ? 0 : bytes + chunk.length;
+    if (bytes > INPUT_BYTES_MAX) process.stdin.destroy(tooLarge(new InputTooLarge(`a line of ${STDIN}`)));
+  };
+  process.stdin.on('data', count);
+  return reader.once('close', () => process.stdin.off('data', count));
 }
 
 function coloured(line: string): string {

@@ -81,6 +81,11 @@ export const USAGE_ERRORS = {
     message: 'could not read {file}: {detail}',
     hint: 'check the path and the permissions of the file',
   }),
+  inputTooLarge: defineError({
+    code: 'KN2025',
+    message: '{detail}',
+    hint: 'check that this is the right input; load a dump with "kornakctl dump restore", or run a large script with psql',
+  }),
   editorNeedsTerminal: defineError({
     code: 'KN2016',
     message: 'cannot open an editor because standard input is not a terminal',

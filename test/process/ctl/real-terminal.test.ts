@@ -73,3 +73,13 @@ test('the answer d shows the details, and the question is asked again', async ()
     'Sure? [y/N]: d\nall steps\nSure? [y/N]: y\ntrue\n',
   );
 });
+
+test.each(["read('/dev/zero')", "read('-')", "ask('Primary')"])('%s refuses input without an end', async (call) => {
+  const program = `
+    import { RealTerminal } from '${ROOT}/src/ctl/terminal/real-terminal.ts';
+    await new RealTerminal().${call}.catch((error) => console.error(error.message));
+  `;
+  const script = '"$0" --import tsx --input-type=module -e "$1" </dev/zero';
+  const ended = promisify(execFile)('sh', ['-c', script, process.execPath, program], { cwd: ROOT, timeout: 15_000 });
+  expect((await ended).stderr).toContain('is larger than 64 MiB');
+});

@@ -1,9 +1,9 @@
 // The connection for the user's SQL. Defaults come from PGUSER, PGPASSWORD, PGSSLMODE, ~/.pgpass and so on.
-import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
 import { Client, type ClientConfig, DatabaseError } from 'pg';
 import pgpass from 'pgpass';
 import type { Problem } from '../../../errors/problem.ts';
+import { readInputSync } from '../../../system/read-input.ts';
 import { systemAuthorities } from '../../../system/trust-store.ts';
 import { userName } from '../../../client/operator-identity.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
@@ -82,7 +82,7 @@ async function connect(target: ClientConfig, ssl: ConnectionOptions | false): Pr
 function tlsOptions(mode: string): ConnectionOptions {
   const [ca, cert, key] = ['PGSSLROOTCERT', 'PGSSLCERT', 'PGSSLKEY'].map((name) => {
     const path = process.env[name];
-    return path === undefined || path === 'system' ? undefined : readFileSync(path);
+    return path === undefined || path === 'system' ? undefined : readInputSync(path);
   });
   const rejectUnauthorized = ca !== undefined || mode.startsWith('verify');
   const needsName = mode === 'verify-full' || ca === undefined;
