@@ -182,7 +182,7 @@ export const ROUTING_ERRORS = {
   notDrained: defineError({
     code: 'KN0460',
     message: 'transactions on {proxies} did not finish within {seconds} s',
-    hint: 'end long transactions and try again, raise kornak.routing.drain_timeout, or set on_drain_timeout to close',
+    hint: 'end long transactions and try again, raise kornak.routing.drain_timeout, or set on_drain_timeout to close, which also helps if PgBouncer 1.21 to 1.25 has kept the connection of a failed COPY',
   }),
   closingTransactions: defineError({
     code: 'KN0461',

@@ -112,7 +112,7 @@ const ERROR_KINDS = {
     pattern:
       /^(column|relation|function|operator|type|schema) .*does not exist|^cached plan must not change|^no schema has been selected/,
     reason: 'the schema did not match the statement',
-    hint: 'Look for a migration or a deployment that came without the other. Complete it, or roll it back. If the object exists, "kornakctl user list" shows whether the user has its own search_path.',
+    hint: 'Look for a migration or a deployment that came without the other. Complete it, or roll it back. If the object exists, "kornakctl user list" shows whether the user has its own search_path. "cached plan must not change" on the pooled port needs no rollback: run "kornakctl pgbouncer reconnect".',
   },
   prepared: {
     pattern: /^prepared statement .*(does not exist|already exists)/,

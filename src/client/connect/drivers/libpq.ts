@@ -62,7 +62,8 @@ export const SQLALCHEMY: Driver = {
 
 export const DJANGO: Driver = {
   language: 'python',
-  usage: 'Put this in settings.py. It needs Django 4.2 or later. Under ASGI, set CONN_MAX_AGE to 0.',
+  usage:
+    'Put this in settings.py. It needs Django 4.2 or later. Under ASGI, set CONN_MAX_AGE to 0. The test runner needs port 5000, and "createdb: true" for this user in the cluster file.',
   pooledNote: "Server-side cursors are turned off, so .iterator() holds the whole result in the client's memory.",
   text(target) {
     const { host, port } = hostOptions(target);
