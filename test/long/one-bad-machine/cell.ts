@@ -146,6 +146,11 @@ class Trial {
   async #judgeWithOperator(eventMs: number): Promise<Verdict> {
     const typed: string[] = [];
     let sinceMs = eventMs;
+    if (this.#cell.mishap.spoilsStandbys === true && this.#cell.victim === 'primary' && (await this.#staysDown())) {
+      sinceMs = performance.now();
+      this.#note((await this.#victim.ctl('continue-alone', '--force')).stdout);
+      typed.push('continue-alone');
+    }
     while (mayWaitForOperator(this.#cell) && typed.length < 2 && (await this.#staysDown())) {
       const askedMs = performance.now();
       const advice = await followAdvice(this.#rig.members, this.#rig.cluster.scope, (text) => this.#note(text));

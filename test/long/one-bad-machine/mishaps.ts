@@ -12,6 +12,8 @@ export interface Mishap {
   readonly restartsAgent?: true;
   /** On a primary, this is an exception in docs/availability/what-can-be-lost.md. The cluster must serve again after the crash. */
   readonly refusesOnlyClients?: true;
+  /** A primary then sends unreadable WAL, so both standbys need a clone. Commits wait for that, or for an operator. */
+  readonly spoilsStandbys?: true;
   /** Runs a moment later. Unless `repair` is set, the data is then intact. */
   readonly undo?: string;
   /** The agent may decide on a clone before the undo. After any other undo that leaves the data intact, no member may be cloned. */
@@ -53,7 +55,7 @@ export const MISHAPS: readonly Mishap[] = [
   { name: 'database-deleted', script: 'remove "$DATA/base/$DATABASE_OID"', repair: 'a clone' },
   { name: 'global-deleted', script: 'remove "$DATA/global"', repair: 'reinit' },
   { name: 'control-truncated', script: 'truncate -c -s 0 "$DATA/global/pg_control"' },
-  { name: 'wal-deleted', script: 'remove "$DATA"/pg_wal/0*' },
+  { name: 'wal-deleted', script: 'remove "$DATA"/pg_wal/0*', spoilsStandbys: true },
   { name: 'wal-truncated', script: 'truncate -c -s 0 "$DATA"/pg_wal/0*' },
   { name: 'wal-chown-root', script: 'again chown -R root:root "$DATA/pg_wal"' },
   { name: 'xact-deleted', script: 'remove "$DATA"/pg_xact/*' },
