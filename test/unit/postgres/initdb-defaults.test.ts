@@ -1,10 +1,6 @@
 import { expect, test } from 'vitest';
 import { Redacted } from '../../../src/core/model/redacted.ts';
-import {
-  authOptions,
-  linesForRolesWithoutPassword,
-  withChecksums,
-} from '../../../src/postgres/jobs/bootstrap/initdb-defaults.ts';
+import { authOptions, withChecksums } from '../../../src/postgres/jobs/bootstrap/initdb-defaults.ts';
 
 const password = new Redacted('hush');
 const ROLES = { superuser: { username: 'postgres', password }, replication: { username: 'replicator', password } };
@@ -34,15 +30,4 @@ test.each([
 test('an agent without a superuser password is not locked out', () => {
   const roles = { ...ROLES, superuser: { username: 'postgres' } };
   expect(authOptions([], roles, 'postgres')).toEqual([]);
-});
-
-test('only a role without a password keeps its access through loopback', () => {
-  expect(linesForRolesWithoutPassword([], ROLES)).toEqual([]);
-  const roles = { ...ROLES, replication: { username: 'replicator' } };
-  expect(linesForRolesWithoutPassword([], roles)).toEqual([
-    'host replication "replicator" 127.0.0.1/32 trust',
-    'host replication "replicator" ::1/128 trust',
-  ]);
-  expect(linesForRolesWithoutPassword(['--auth=md5'], roles)).toEqual([]);
-  expect(linesForRolesWithoutPassword([], { ...ROLES, replication: { username: 'postgres' } })).toEqual([]);
 });

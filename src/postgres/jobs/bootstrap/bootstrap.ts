@@ -18,7 +18,7 @@ import { clearUnfinished, markUnfinished } from '../../access/data/unfinished-ma
 import { readIfPresent, writeFileIfChanged } from '../../../system/write-file.ts';
 import { postBootstrap } from './post-bootstrap.ts';
 import { customBootstrap } from './custom-bootstrap.ts';
-import { authOptions, linesForRolesWithoutPassword, withChecksums } from './initdb-defaults.ts';
+import { authOptions, withChecksums } from './initdb-defaults.ts';
 import { createRoles } from './create-roles.ts';
 import { assertStopped, type JobContext, tool } from '../context/job-context.ts';
 
@@ -48,7 +48,7 @@ export async function bootstrap(context: JobContext, job: Bootstrap): Promise<Jo
   await forgetCreatedDirectory(options);
   await forgetSharedConfig(options);
   const written = await context.configuration.write({ settings: job.settings, role: { kind: 'primary' }, isNew: true });
-  if (!hasConfiguredHba) await extendHba(context);
+  if (!hasConfiguredHba && (options.bootstrapPgHba ?? []).length > 0) await appendHba(context);
   await createRolesAndRunProgram(context, written);
   await clearUnfinished(options);
   return {};
@@ -93,12 +93,9 @@ async function initdb(context: JobContext, hasConfiguredHba: boolean): Promise<v
   }
 }
 
-async function extendHba({ options }: JobContext): Promise<void> {
-  const first =
-    options.bootstrapMethod === undefined ? linesForRolesWithoutPassword(options.initdbOptions, options) : [];
-  const last = options.bootstrapPgHba ?? [];
-  if (first.length === 0 && last.length === 0) return;
+async function appendHba({ options }: JobContext): Promise<void> {
   const path = join(configDirOf(options), 'pg_hba.conf');
-  const lines = [...first, (await readIfPresent(path)) ?? '', ...last];
-  await writeFileIfChanged({ path, mode: 0o600, owner: options.runAs }, `${lines.join('\n')}\n`);
+  const text = (await readIfPresent(path)) ?? '';
+  const lines = (options.bootstrapPgHba ?? []).join('\n');
+  await writeFileIfChanged({ path, mode: 0o600, owner: options.runAs }, `${text}\n${lines}\n`);
 }

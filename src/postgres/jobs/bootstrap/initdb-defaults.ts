@@ -1,13 +1,11 @@
 // What a new cluster gets where the member's file does not decide: data checksums, and no login without a password.
-import { identifier } from '../../../core/model/sql-quote.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 
-type Roles = Pick<PostgresOptions, 'superuser' | 'replication' | 'rewind'>;
+type Roles = Pick<PostgresOptions, 'superuser'>;
 
 const WITH_CHECKSUMS = '--data-checksums';
 const WITHOUT_CHECKSUMS = '--no-data-checksums';
 const WITHOUT_CHECKSUMS_SINCE = 18;
-const LOOPBACK = ['127.0.0.1/32', '::1/128'];
 
 /** Accepts `--no-data-checksums` for every version, although initdb knows it only where checksums are its own default. */
 export function withChecksums(given: readonly string[], majorVersion: number): readonly string[] {
@@ -31,18 +29,4 @@ export function authOptions(given: readonly string[], roles: Roles, agentAccount
     ...(needsMethod('local', given, roles) ? [`--auth-local=${local}`] : []),
     ...(needsMethod('host', given, roles) ? ['--auth-host=scram-sha-256'] : []),
   ];
-}
-
-/** Members on one machine connect through loopback, where a replication or rewind role without a password could not log in otherwise. */
-export function linesForRolesWithoutPassword(given: readonly string[], roles: Roles): readonly string[] {
-  if (!needsMethod('host', given, roles)) return [];
-  const uses = [
-    { database: 'replication', role: roles.replication },
-    { database: 'all', role: roles.rewind },
-  ];
-  return uses.flatMap(({ database, role }) =>
-    role === undefined || role.password !== undefined || role.username === roles.superuser.username
-      ? []
-      : LOOPBACK.map((address) => `host ${database} ${identifier(role.username)} ${address} trust`),
-  );
 }
