@@ -27,10 +27,14 @@ test.each(['', '10.0.0.5 ', 'shop@shop '])('after the prefix "%s", no value of a
     'WARNING:  secret',
     'CONTEXT:  PL/pgSQL function f() line 1 at RAISE',
     'FEHLER:  secret',
+    'LOG:  Dauer: 9 ms  Anweisung: select secret',
+    'LOG:  instruction : select secret',
+    'LOG:  Ausführen S_1: select secret',
   ];
   const lines = [
     own[0],
     "DETAIL:  Failed process was running: select 'secret'",
+    'DETAIL:  Der fehlgeschlagene Prozess führte aus: select secret',
     ...clients.map((text) => client + text),
     ...own.slice(1),
   ];

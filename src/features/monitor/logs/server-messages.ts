@@ -5,8 +5,10 @@ import type { LogEntry } from './logs.ts';
 /** An ERROR is left out whoever has caused it, because those of background workers quote rows too. So is an unknown severity. */
 const OWN_SEVERITY = /^(LOG|WARNING|FATAL|PANIC)$/;
 const CONTINUATION = /^(DETAIL|HINT|CONTEXT|STATEMENT|QUERY|LOCATION|BACKTRACE)$/;
-const LOGGED_WORK = /^(duration|statement|plan|AUDIT|(execute|parse|bind|fastpath) [^:]*):/;
-const QUOTING_DETAIL = /^(Failed process was running|[Pp]arameters|prepare):/;
+/** In every language, a logged statement follows a short label and a colon. */
+const LOGGED_WORK = /^(?!(?:checkpoint|restartpoint) )\p{L}+(?: [^\s:]+)? ?: |^(?:execute|parse|bind|fastpath) [^:]*:/u;
+/** Likewise for the statement of a crashed process, and for parameters. */
+const QUOTING_DETAIL = /^(?!The failed archive command was)[^:]*: /;
 const OWN_CONTEXT = /^(WAL redo|writing block|while (scanning|vacuuming|truncating)|automatic )/;
 /** pgBackRest writes to the server's log when it archives or restores WAL. */
 const ARCHIVER = /^(P\d\d +)?(INFO|WARN|ERROR): [^ ]/;
@@ -28,7 +30,7 @@ export function serverMessagesIn(entries: readonly LogEntry[]): readonly LogEntr
   return messages
     .filter(isOwn)
     .flat()
-    .filter(({ parts }) => !QUOTING_DETAIL.test(parts?.text ?? ''))
+    .filter(({ parts }) => parts?.severity !== 'DETAIL' || !QUOTING_DETAIL.test(parts.text))
     .map(({ entry, text }) => ({ ...entry, text }));
 }
 
