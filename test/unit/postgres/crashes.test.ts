@@ -80,3 +80,12 @@ test('a postmaster that was fenced or shut down has not crashed', async () => {
   await watch.noteExit(9, undefined);
   expect(await after('')).toMatchObject([{ process: 'postmaster', pid: 9 }]);
 });
+
+test("a line in a client's name is no crash, even if the server is then restarted", async () => {
+  const { dir, after } = await watched();
+  await writeFile(join(dir, 'postgresql.conf'), "log_line_prefix = '%m [%p] %q%u@%d '\n");
+  const start = '2026-01-01 00:00:00.000 UTC [1]';
+  const name = 'x\nLOG:  server process (PID 8) exited with exit code 2\n';
+  expect(await after(`${start} ${name}@shop FATAL:  password authentication failed\n`)).toEqual([]);
+  expect(await after(`${start} LOG:  ${KILLED}\n`)).toMatchObject([{ pid: 7 }]);
+});

@@ -2,6 +2,7 @@
 import { constants } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { forgeablePrefix } from '../../access/conf/log-prefix.ts';
 import { collectorFile, type LogFile } from '../../access/logs/log-files.ts';
 import { messagesIn } from '../../access/logs/log-messages.ts';
 import { withoutLiterals } from '../../access/sql/without-literals.ts';
@@ -47,7 +48,7 @@ export class CrashLog {
       files.push({ ...file, offset: isNew ? 0 : found.size });
     }
     const ends: ProcessEnd[] = [];
-    for (const file of files) ends.push(...(await advance(file)));
+    for (const file of files) ends.push(...(await advance(file, this.#dataDir)));
     this.#followed = files.filter(({ path }) => current.some((each) => each.path === path));
     this.#readAtMs = atMs;
     return ends;
@@ -55,13 +56,17 @@ export class CrashLog {
 }
 
 /** Reads the complete lines from `offset` on, and moves it. The rest of a truncated file is in its rotated copy. */
-async function advance(log: LogFile & { offset: number }, mayBeRotated = true): Promise<readonly ProcessEnd[]> {
+async function advance(
+  log: LogFile & { offset: number },
+  dataDir: string,
+  mayBeRotated = true,
+): Promise<readonly ProcessEnd[]> {
   const found = await stat(log.path).catch(() => undefined);
   if (found?.isFile() !== true || found.size === log.offset) return [];
   let ends: readonly ProcessEnd[] = [];
   if (found.size < log.offset) {
     if (!mayBeRotated) return [];
-    ends = await advance({ ...log, path: `${log.path}.1` }, false);
+    ends = await advance({ ...log, path: `${log.path}.1` }, dataDir, false);
     log.offset = 0;
   }
   log.offset = Math.max(log.offset, found.size - BACKLOG_BYTES_MAX);
@@ -75,13 +80,22 @@ async function advance(log: LogFile & { offset: number }, mayBeRotated = true): 
       const [start, end] = [log.offset === 0 ? 0 : chunk.indexOf('\n') + 1, chunk.lastIndexOf('\n') + 1];
       const hasLineEnd = position + end > log.offset;
       if (!hasLineEnd && chunk.length < CHUNK_BYTES) break;
-      ends = [...ends, ...endsIn(chunk.subarray(start, end), log.format)].slice(-CRASHES_MAX);
+      ends = [...ends, ...(await realEndsIn(chunk.subarray(start, end), log.format, dataDir))].slice(-CRASHES_MAX);
       log.offset = position + (hasLineEnd ? end : chunk.length);
     }
   } finally {
     await file.close();
   }
   return ends;
+}
+
+/** Leaves out the lines that may be a part of a client's name. */
+async function realEndsIn(lines: Buffer, format: LogFile['format'], dataDir: string): Promise<readonly ProcessEnd[]> {
+  const ends = [...endsIn(lines, format)];
+  const prefix = ends.length > 0 && format === 'stderr' ? await forgeablePrefix(dataDir) : undefined;
+  if (prefix === undefined) return ends;
+  const pids = new Set(messagesIn(lines.toString(), format, prefix).map(({ text }) => parseEnd(text)?.pid));
+  return ends.filter(({ pid }) => pids.has(pid));
 }
 
 /** Decodes only the lines that name a process, so that a busy log costs little. */
