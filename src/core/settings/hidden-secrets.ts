@@ -7,7 +7,7 @@ import type { SettingMap } from './read-settings.ts';
 const SECRET_KEY =
   /(^|[_.-])((ssl)?pass(word|wd|phrase)?|secret|token|(api|access|secret|license)[-_]?key)$|^auth(orization)?$|passphrase_command$/i;
 /** They have no effect in /config, but may have been put there. This layer cannot read their declarations. */
-const ALERT_SECRET = /\balerts\.(heartbeat_url|channels\..*(url|headers\..*))$/;
+const ALERT_SECRET = /\balerts\.(heartbeat_url|channels\..*(url|routing_key|headers\..*))$/;
 /** These often hold a secret, but not always, so they are hidden only from viewers and from callers without a login. */
 const LIKELY_SECRET_KEY = /(secret|token|_key)$/i;
 /** Matches `ENCRYPTION_KEY=x` and `--encryption-key x` in a command. */

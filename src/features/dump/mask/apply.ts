@@ -1,5 +1,6 @@
 // Runs the user's SQL in a sealed copy, and removes what PostgreSQL has derived from the original values.
 import { DUMP_ERRORS } from '../../../errors/features/dump.ts';
+import type { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import { atMost, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Query } from '../../feature.ts';
@@ -54,9 +55,15 @@ async function runMask(query: Query, mask: Mask, searchPath: readonly string[]):
   for (const { line, sql } of [...statements, commit])
     await query(sql).catch((error: unknown) => {
       if (!isStatementFailure(error)) throw error;
-      const detail = error.hint === undefined ? error.message : `${error.message} (${error.hint})`;
-      throw new Refusal(DUMP_ERRORS.maskFailed({ file: mask.file, line, detail }));
+      throw new Refusal(DUMP_ERRORS.maskFailed({ file: mask.file, line, detail: withoutValues(error) }));
     });
+}
+
+/** The dashboard's viewers can read the result, and only an error about syntax, names or rights quotes no value of a row. */
+function withoutValues({ code = '', message, hint }: SqlFailure): string {
+  if (!code.startsWith('42'))
+    return `SQLSTATE ${code}; its message may quote a value, so it is only in PostgreSQL's log`;
+  return hint === undefined ? message : `${message} (${hint})`;
 }
 
 /** Autovacuum samples the tables during the load. ANALYZE would keep that sample for a table that is empty now. */
