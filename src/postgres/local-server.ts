@@ -218,6 +218,7 @@ export class LocalServer implements Postgres {
     control.onCancel(() => abort.abort());
     this.#jobKind = job.kind;
     if (RELOADING_JOBS.has(job.kind)) this.#fitness.reloads.expectReload();
+    if (job.kind === 'stop') this.#smartShutdown.noteStop(this.#postmaster.find());
     this.#lostFiles.beginJob(job);
     const outcome = await outcomeOf(async () => {
       const binaries = await preparing(() =>

@@ -17,6 +17,11 @@ export class SmartShutdown {
     this.#options = options;
   }
 
+  /** The agent's own stop needs no help, although its job can end before the postmaster does. */
+  noteStop(postmaster: PostmasterId | undefined): void {
+    this.#signalled = postmaster;
+  }
+
   consider(postmaster: PostmasterId, pidFile: string | undefined): void {
     if (isSameProcess(this.#signalled, postmaster) || !isShuttingDown(pidFile, postmaster.pid)) return;
     if (isPauseNoted(this.#options)) return;
