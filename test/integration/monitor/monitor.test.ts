@@ -120,7 +120,7 @@ it('writes a bundle without secrets, and never overwrites a file', async () => {
   const file = join(cluster.dir, 'bundle.tar.gz');
   await cluster.ctl('doctor', '--bundle', file);
   const contents = await runChecked(['tar', '-xzOf', file]);
-  expect(contents).toContain(`alter role nobody password '***'`);
+  expect(contents).not.toContain('alter role nobody');
   expect(contents).toContain('"postgresql.data_dir"');
   for (const secret of [...Object.values(PASSWORDS), API_LOGIN.password, 'l0gged-s3cret'])
     expect(contents).not.toContain(secret);

@@ -151,11 +151,28 @@ async function checkImport(trial: Trial): Promise<Problems> {
     server.version >= 16 && !trial.script.statements.some((text) => /lo_from_bytea|enable always/.test(text));
   const { notes } = await (canFollow && trial.chance.happens(0.7)
     ? followClone(trial)
-    : startImport(targetOn(server), importRequest(trial, DATABASE)));
+    : acceptingGuesses(trial, (accepted) =>
+        startImport(targetOn(server), { ...importRequest(trial, DATABASE), ...accepted }),
+      ));
   return [
     ...(await compareCopy(trial, 'imported', notes, (key) => !LEFT_OUT.test(key))),
     ...(await wrongRights(trial, 'imported', 'imported_owner')),
   ];
+}
+
+/** An import stops for a generated column with other values. This accepts those that depend on a guessed path, as the error advises. */
+async function acceptingGuesses<T>(
+  { script }: Trial,
+  run: (accepted: { accept_missing?: string[] }) => Promise<T>,
+): Promise<T> {
+  try {
+    return await run({});
+  } catch (error) {
+    const columns = /other values here than at the source: (.*)/.exec(errorText(error))?.[1]?.split(', ');
+    const isGuessed = (column: string): boolean => script.guesses.some(({ relation }) => column.includes(relation));
+    if (columns?.every((column) => isGuessed(column)) !== true) throw error;
+    return run({ accept_missing: columns });
+  }
 }
 
 function importRequest({ lab }: Trial, source: string): ImportRequest {
@@ -175,7 +192,7 @@ async function followClone(trial: Trial): Promise<ImportResult> {
     await query('set session_replication_role = replica');
     for (const { text } of await query(UPDATES)) await query(String(text));
   });
-  await finishImport(target, step);
+  await acceptingGuesses(trial, (accepted) => finishImport(target, { ...step, ...accepted }));
   await cleanUpImport(target, step);
   return started;
 }
@@ -251,7 +268,7 @@ async function checkTable(trial: Trial): Promise<Problems> {
   const run = (statement: string) => inDatabase(server, DATABASE, (query) => query(statement));
   const isKept = (key: string): boolean => !TIES.test(key);
 
-  const unexplained = (found: Problems, { notes }: DumpRestored): Problems =>
+  const unexplained = (found: Problems, { notes }: Partial<DumpRestored>): Problems =>
     guessedRelations(script, notes).some((name) => table.includes(name))
       ? found.filter((text) => !VALUES.test(text))
       : found;
