@@ -374,8 +374,7 @@ export class LocalServer implements Postgres {
   }
 
   #considerShutdown({ data, postmaster }: Pick<LocalPostgres, 'data' | 'postmaster'>): void {
-    if (postmaster !== undefined && this.#jobKind === undefined && data.kind === 'cluster')
-      this.#smartShutdown.consider(postmaster, this.#pidFile);
+    if (this.#jobKind === undefined) this.#smartShutdown.consider({ data, postmaster }, this.#pidFile);
   }
 
   #disksState(postmaster: PostmasterId | undefined): DisksState {

@@ -1,4 +1,4 @@
-import type { PostmasterId } from '../../../core/model/local-postgres.ts';
+import type { LocalPostgres, PostmasterId } from '../../../core/model/local-postgres.ts';
 import { isSameProcess } from '../../../system/process-table.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { isPauseNoted } from '../../access/data/pause-note.ts';
@@ -22,7 +22,8 @@ export class SmartShutdown {
     this.#signalled = postmaster;
   }
 
-  consider(postmaster: PostmasterId, pidFile: string | undefined): void {
+  consider({ data, postmaster }: Pick<LocalPostgres, 'data' | 'postmaster'>, pidFile: string | undefined): void {
+    if (postmaster === undefined || data.kind !== 'cluster') return;
     if (isSameProcess(this.#signalled, postmaster) || !isShuttingDown(pidFile, postmaster.pid)) return;
     if (isPauseNoted(this.#options)) return;
     this.#signalled = postmaster;
