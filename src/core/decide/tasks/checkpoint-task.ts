@@ -1,5 +1,4 @@
 // When the leader forces a checkpoint. During one, the checkpointer can turn the wait for standbys neither on nor off.
-import { holdsCommits } from '../../model/alone.ts';
 import { SPREAD_PROOF_SINCE } from '../../model/local-postgres.ts';
 import type { Context } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
@@ -17,7 +16,7 @@ const HURRY_AGAIN_MS = 30_000;
 function needsCheckpointer({ ctx, primary: { sync, senders } }: Leading): boolean {
   if (ctx.config.synchronousMode === 'off') return false;
   if (!sync.checkpointerAgrees) return true;
-  if (holdsCommits(ctx.config, ctx.view)) return sync.names === '';
+  if (ctx.config.synchronousModeStrict) return sync.names === '';
   if (sync.names === '') return runningOthers(ctx).some(({ data }) => data.role === 'replica');
   return !senders.some(({ state, syncPriority }) => state === 'streaming' && syncPriority > 0);
 }
