@@ -38,11 +38,25 @@ export async function measureOutages(order: OutageOrder): Promise<void> {
   if (missing !== undefined) throw new Error(`cannot run the installed cluster: ${missing}`);
   await mkdir(order.traceDir, { recursive: true });
   const results: OutageResult[] = [];
-  for (const { subject, rounds: all } of schedulesOf(order)) {
+  const schedules = schedulesOf(order);
+  for (const { subject, rounds: all } of order.baseline === undefined ? schedules : thereAndBack(schedules)) {
     const rounds = all.filter((id) => order.only.length === 0 || order.only.includes(id));
     if (rounds.length > 0) results.push(...(await measure(order, { subject, rounds })));
   }
   for (const line of outageTables(results)) order.say(line);
+}
+
+/** Half of the outages, then the other half in reverse order, so that a machine that slows down favors no build. */
+function thereAndBack(schedules: readonly Schedule[]): readonly Schedule[] {
+  const half = ({ subject, rounds }: Schedule, parity: number): Schedule => ({
+    subject,
+    rounds: rounds.filter((_, index) => index % 2 === parity),
+  });
+  const back = schedules.map((each) => half(each, 1)).toReversed();
+  return [
+    ...schedules.map((each) => half(each, 0)),
+    ...back.map(({ subject, rounds }) => ({ subject, rounds: rounds.toReversed() })),
+  ];
 }
 
 function schedule(subject: Subject, counts: Partial<Record<OutageId, number>>): Schedule {
