@@ -4,7 +4,6 @@ import { ERROR_FILES } from './docs-errors.mjs';
 import { INTERFACE_FILES } from './docs-interfaces.mjs';
 import { LAYER_FILES } from './docs-layers.mjs';
 import { RUNBOOK_FILES } from './docs-runbook.mjs';
-import { POINTER_FILES } from './moved-pages.mjs';
 
 /** The text of each file that `npm run generate` writes, by its path in the repository. */
 export const GENERATED_FILES = {
@@ -13,6 +12,5 @@ export const GENERATED_FILES = {
   ...ERROR_FILES,
   ...INTERFACE_FILES,
   ...LAYER_FILES,
-  ...POINTER_FILES,
   ...RUNBOOK_FILES,
 };

@@ -1,9 +1,8 @@
 // Builds docs/ as a site. The pages stay plain Markdown, and their index is the navigation.
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { POINTER_FILES } from '../../scripts/moved-pages.mjs';
 import { githubAnchor, repositoryMarkdown } from './markdown.mjs';
-import { writeRedirects } from './redirects.mjs';
+import { FORMER_RUNBOOKS, writeRedirects } from './redirects.mjs';
 import { miniSearch } from './search.mjs';
 import { sidebarOf } from './sidebar.mjs';
 
@@ -14,7 +13,7 @@ const { version, description } = JSON.parse(readFileSync(at('package.json'), 'ut
 const PAGES = at('site/build/pages');
 rmSync(PAGES, { recursive: true, force: true });
 // The site has redirects instead of the pointers to moved pages.
-const POINTERS = new Set(Object.keys(POINTER_FILES).map(at));
+const POINTERS = new Set(FORMER_RUNBOOKS.map((page) => at(`docs/${page}.md`)));
 cpSync(at('docs'), PAGES, { recursive: true, filter: (path) => !POINTERS.has(path) });
 
 export default {

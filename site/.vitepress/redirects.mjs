@@ -1,21 +1,20 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { linkToNewPlace, MOVED_PAGES } from '../../scripts/moved-pages.mjs';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 
-/** Writes a page at each old address that opens the new one. It uses a script, because a refresh would lose the anchor. */
+/** Former places of the runbook, which a stored `runbook_url` may still name. Each has a one-line page in docs/. */
+export const FORMER_RUNBOOKS = ['operate/alerts', 'operate/runbook'];
+
+const RUNBOOK = '../troubleshoot/runbook.html';
+// A script, because a refresh would lose the anchor.
+const REDIRECT = `<!doctype html>
+<meta charset="utf-8">
+<meta name="robots" content="noindex">
+<link rel="icon" href="data:,">
+<title>Moved</title>
+<script>location.replace('${RUNBOOK}' + location.hash);</script>
+<a href="${RUNBOOK}">This page has moved.</a>
+`;
+
 export function writeRedirects(outDir) {
-  for (const move of MOVED_PAGES) {
-    const [file, link] = [join(outDir, `${move.from}.html`), `${linkToNewPlace(move)}.html`];
-    const lines = [
-      '<!doctype html>',
-      '<meta charset="utf-8">',
-      '<meta name="robots" content="noindex">',
-      '<link rel="icon" href="data:,">',
-      '<title>Moved</title>',
-      `<script>location.replace('${link}' + location.hash);</script>`,
-      `<a href="${link}">This page has moved.</a>`,
-    ];
-    mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(file, `${lines.join('\n')}\n`);
-  }
+  for (const page of FORMER_RUNBOOKS) writeFileSync(join(outDir, `${page}.html`), REDIRECT);
 }

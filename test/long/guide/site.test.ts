@@ -125,16 +125,11 @@ describe.skipIf(chromiumMissing !== undefined)("the manual's site", { timeout: 1
     expect(Object.keys(QUESTIONS.tuning).length - missed.length, missed.join('; ')).toBeGreaterThanOrEqual(27);
   });
 
-  it.each([
-    ['operate/runbook', 'no_primary', 'troubleshoot/runbook'],
-    ['operate/alerts', 'no_primary', 'troubleshoot/runbook'],
-    ['operate/alerts', 'nagios-icinga-and-zabbix', 'monitor/alerts'],
-    ['start/by-hand', 'turn-tls-on', 'install/by-hand'],
-  ])('opens the old link %s.html#%s on the page %s', async (old, anchor, name) => {
+  it.each(['operate/runbook', 'operate/alerts'])('opens the runbook for a link to %s', async (old) => {
     await page.goto('about:blank');
-    await page.goto(`${home}${old}.html#${anchor}`, { waitUntil: 'commit' });
-    await page.waitForURL(`${home}${name}.html#${anchor}`, { waitUntil: 'networkidle' });
-    expect(await page.locator(`#${anchor}`).count()).toBe(1);
+    await page.goto(`${home}${old}.html#no_primary`, { waitUntil: 'commit' });
+    await page.waitForURL(`${home}troubleshoot/runbook.html#no_primary`, { waitUntil: 'networkidle' });
+    expect(await page.locator('#no_primary').count()).toBe(1);
   });
 
   it.each(['index', 'backup/undo-a-mistake', 'troubleshoot/messages', 'reference/config'])(

@@ -2,7 +2,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { parse } from 'yaml';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
@@ -10,10 +9,9 @@ const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 const exists = (file: string): boolean => existsSync(join(ROOT, file));
 const filesIn = (folder: string): readonly string[] =>
   readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map((name) => join(folder, name));
-/** Where a page has moved, if only a pointer is left at its path. */
-const newPlaceOf = (file: string): string | undefined =>
-  file.endsWith('.md') ? /^This page has moved to \[(.+?)\]/.exec(read(file))?.[1] : undefined;
-const isCurrent = (file: string): boolean => exists(file) && newPlaceOf(file) === undefined;
+/** False also for a page that only points to its new place. */
+const isCurrent = (file: string): boolean =>
+  exists(file) && !(file.endsWith('.md') && read(file).startsWith('This page has moved'));
 const withoutCodeBlocks = (text: string): string => text.replaceAll(/^ *```[^]*?^ *```/gm, '');
 
 /** The anchors that GitHub gives to headings. A repeated heading gets a number. */
@@ -44,8 +42,8 @@ function brokenLinks(file: string, text: string): readonly string[] {
 
 test('the check finds a missing file, a moved page and a missing anchor', () => {
   const text =
-    '[a](missing.md) [f](start/install.md) [b](../README.md#missing) [c](#reference) [d](https://example.org) `[e](code)`';
-  expect(brokenLinks('docs/README.md', text)).toEqual(['missing.md', 'start/install.md', '../README.md#missing']);
+    '[a](missing.md) [f](operate/runbook.md) [b](../README.md#missing) [c](#reference) [d](https://example.org) `[e](code)`';
+  expect(brokenLinks('docs/README.md', text)).toEqual(['missing.md', 'operate/runbook.md', '../README.md#missing']);
 });
 
 test('every relative link and anchor resolves', () => {
@@ -65,22 +63,6 @@ test('each group of the index is one folder, and lists all of its pages', () => 
   expect(pages.filter((page) => !linked.flat().includes(page))).toEqual([]);
 });
 
-/** Follows a path with an optional anchor, or `"Heading" in PATH`, as a reader of a clone would. */
-function leadsToItsPlace(printed: string): boolean {
-  const [, heading, path = '', anchor] = /^(?:"(.+)" in )?([^#]+)(?:#(.+))?$/.exec(printed) ?? [];
-  if (!exists(path)) return false;
-  const text = read(newPlaceOf(path) ?? path);
-  const hasHeading = heading === undefined || text.includes(`# ${heading}\n`);
-  return hasHeading && (anchor === undefined || anchorsIn(text).includes(anchor));
-}
-
-test('every link that a released program prints still leads to its place', () => {
-  const printed = Object.values(parse(read('test/fixtures/printed-links.yml')) as Record<string, string[]>).flat();
-  const wrong = ['docs/start/missing.md', 'docs/start/by-hand.md#missing', '"Missing" in docs/start/by-hand.md'];
-  expect(printed.length).toBeGreaterThan(70);
-  expect([...printed, ...wrong].filter((link) => !leadsToItsPlace(link))).toEqual(wrong);
-});
-
 const SOURCES = filesIn('src').filter((file) => file.endsWith('.ts'));
 
 function citations(pattern: RegExp): readonly { file: string; cited: string }[] {
@@ -96,6 +78,14 @@ test('every page that the source cites exists', () => {
 test('every section that the source cites exists', () => {
   const cited = citations(/\bdocs\/[\w/-]+\.md#[\w-]+/g);
   expect(cited.flatMap((it) => brokenLinks('README.md', `[](${it.cited})`))).toEqual([]);
+});
+
+test('every heading that the source quotes exists', () => {
+  const missing = citations(/"[^"\n]+" in docs\/[\w/-]+\.md/g).filter(({ cited }) => {
+    const [heading, page = ''] = cited.slice(1).split('" in ');
+    return !read(page).includes(`# ${heading}\n`);
+  });
+  expect(missing).toEqual([]);
 });
 
 test('every design record that the source cites by number exists', () => {
