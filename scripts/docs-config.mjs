@@ -91,6 +91,26 @@ function localSections() {
   });
 }
 
+const isNamedAfterKey = ([name, { path }]) =>
+  path
+    .join('_')
+    .replace(/^kornak_/, '')
+    .toUpperCase() === name;
+
+/** Only a variable that is not named after its key gets a row. */
+function variablesText() {
+  const variables = Object.entries(VARIABLES).filter(([name]) => !/^(REPLICATION|REWIND)_/.test(name));
+  const names = variables.filter(isNamedAfterKey).map(([name]) => `\`${name}\``);
+  const rows = variables
+    .filter((variable) => !isNamedAfterKey(variable))
+    .map(([name, { path }]) => [`\`${name}\``, `\`${path.join('.')}\``]);
+  return `A variable has the type of its key. These are named after it, as \`RESTAPI_LISTEN\` is after \`restapi.listen\`, and \`LEADER_TTL\` after \`kornak.leader_ttl\`:
+
+${names.join(', ')}.
+
+${table(['variable', 'key'], rows)}`;
+}
+
 function page() {
   const declared = new Set(Object.values(DYNAMIC_SETTINGS).map(({ key }) => key));
   const dynamic = DYNAMIC_CATALOG.filter(({ name, path }) => path[0] !== 'postgresql' || declared.has(name))
@@ -102,9 +122,6 @@ function page() {
     rule.accepted,
     COMMAND_LINE_PARAMETERS.includes(rule) ? 'PostgreSQL restart' : 'immediately',
   ]);
-  const variables = Object.entries(VARIABLES)
-    .filter(([name]) => !/^(REPLICATION|REWIND)_/.test(name))
-    .map(([name, { path, kind }]) => [`\`${name}\``, `\`${path.join('.')}\``, kind]);
   return `# Configuration reference
 
 The settings of a member, and of the cluster in etcd. Setup derives them from [the cluster file](cluster-file.md). [Changing the configuration](../operate/configuration.md) explains how settings are merged, tested and reloaded.
@@ -145,7 +162,7 @@ waits for. With any other version, the agent runs and logs warning \`KN5017\`.
 Prefix each name with \`PATRONI_\` or \`KORNAK_\`. If both are set, \`KORNAK_\` wins. \`CONFIGURATION\` holds a whole file, and the other variables are then ignored.
 Each \`SUPERUSER_\` variable also exists for the other two roles, as in \`REPLICATION_PASSWORD\` and \`REWIND_USERNAME\`.
 
-${table(['variable', 'key', 'read as'], variables)}
+${variablesText()}
 `;
 }
 

@@ -88,6 +88,17 @@ const SHARED = [
     help: /^a member's REST API, to find the members while etcd is down/,
     meaning: "A member's REST API, to find the members while etcd is down. It may be repeated",
   },
+  {
+    flags: '--no-wait',
+    help: /^return as soon as it has started$/,
+    meaning: 'Returns as soon as the work has started',
+  },
+  {
+    flags: '--repo <name>',
+    help: /^which of two repositories; the default is the first$/,
+    choices: 'first,second',
+    meaning: 'Which of two repositories: `first` (the default) or `second`',
+  },
   { flags: '-w, --watch <interval>', help: /^refresh at this interval$/, meaning: 'Refreshes at this interval' },
   { flags: '-W', help: /^refresh every 2 seconds$/, meaning: 'Refreshes every 2 seconds' },
 ];
@@ -113,7 +124,9 @@ function helpOf(command) {
   const visibleOptions = (each) =>
     helper.visibleOptions(each).filter((option) => !isCommon(option) && !isShared(option));
   const layout = { ...command.configureHelp(), helpWidth: 120, showGlobalOptions: false, visibleOptions };
-  const [help] = command.configureHelp(layout).helpInformation().split('\nManual (');
+  const [full] = command.configureHelp(layout).helpInformation().split('\nManual (');
+  // The overview at the top of the page has these summaries.
+  const help = full.replace(/\nSimilar commands:\n(?: .*\n)+/, '');
   const isGroup = command.parent !== null && shown.length > 0;
   // A group's subcommands follow, each with its examples.
   const own = isGroup ? help.split('\nCommands:')[0] : help;
