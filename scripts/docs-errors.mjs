@@ -13,7 +13,9 @@ function hintText(hint, advice = 'follow the hint that is printed with the error
   return /^\{\w+\}$/.test(hint) ? `depends on the cause; ${advice}` : hint;
 }
 
-const setupText = (code) => (code in SETUP_HINTS ? `. With setup: ${SETUP_HINTS[code]}` : '');
+/** The introduction says this once. */
+const THEN_APPLY = /(?<=in the cluster file), and run "kornakctl setup apply cluster\.yml"/;
+const setupText = (code) => (code in SETUP_HINTS ? `. With setup: ${SETUP_HINTS[code].replace(THEN_APPLY, '')}` : '');
 
 function section({ title, errors }) {
   const templates = Object.values(errors).map(({ template }) => template);
@@ -31,7 +33,7 @@ const INTRO = `# Error codes
 
 Every error has a stable code. It appears in the output of \`kornakctl\` and \`kornak\`, as \`code\` in the log, and as a field in
 Kornak's own JSON. Scripts should test the code, because the wording can change. Words in capitals stand for values.
-A host that \`kornakctl setup\` manages prints the hint that follows "With setup".
+A host that \`kornakctl setup\` manages prints the hint that follows "With setup". After a change in the cluster file, run \`kornakctl setup apply cluster.yml\`.
 \`npm run generate\` generates this page.
 `;
 
