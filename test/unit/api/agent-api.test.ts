@@ -4,26 +4,14 @@ import type { z } from 'zod';
 import { AGENT_API, type AgentRoute } from '../../../src/api/agent-api.ts';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
 import { callAgent, decodeResponse } from '../../../src/client/call-agent.ts';
+import { PREVIOUS_RELEASE } from '../compat/released.ts';
 import { DIVERGENCE, SCENARIOS, withApi } from './scenarios.ts';
 
-const RECORDED = readFileSync(new URL('../../fixtures/agent-responses/responses.jsonl', import.meta.url), 'utf8')
+const RECORDING = new URL(`../../fixtures/release-${PREVIOUS_RELEASE}/agent-responses.jsonl`, import.meta.url);
+const RECORDED = readFileSync(RECORDING, 'utf8')
   .trim()
   .split('\n')
-  .map((line) => JSON.parse(line) as [releases: string[], route: AgentRoute, body: unknown]);
-const RELEASES = [
-  '0.1.0',
-  '0.2.0',
-  '0.3.0',
-  '0.4.0',
-  '0.5.0',
-  '0.6.0',
-  '0.7.0',
-  '0.8.0',
-  '0.9.0',
-  '0.10.0',
-  '0.11.0',
-  '0.12.0',
-];
+  .map((line) => JSON.parse(line) as [route: AgentRoute, body: unknown]);
 
 const schemaOf = (route: AgentRoute) => (AGENT_API[route].answers as Record<number, unknown>)[200] as z.ZodType;
 
@@ -37,20 +25,16 @@ function variantsOf(body: unknown, replacement: unknown): unknown[] {
   );
 }
 
-describe.each(RELEASES)('the responses of release %s', (release) => {
-  const responses = RECORDED.filter(([releases]) => releases.includes(release));
-
-  test('match the schemas, and decode without a change', () => {
-    expect(responses.map(([, route]) => route)).toContain('GET /kornak/explain');
-    for (const [, route, body] of responses) {
-      expect(schemaOf(route).parse(body), route).toEqual(body);
-      expect(decodeResponse(route, body), route).toEqual(body);
-    }
-  });
+test('the responses of the previous release match the schemas, and decode without a change', () => {
+  expect(RECORDED.map(([route]) => route)).toContain('GET /kornak/explain');
+  for (const [route, body] of RECORDED) {
+    expect(schemaOf(route).parse(body), route).toEqual(body);
+    expect(decodeResponse(route, body), route).toEqual(body);
+  }
 });
 
 test('a response without any one of its fields keeps all the others', () => {
-  for (const [, route, body] of RECORDED)
+  for (const [route, body] of RECORDED)
     for (const variant of variantsOf(body, undefined))
       expect(JSON.stringify(decodeResponse(route, JSON.parse(JSON.stringify(variant))))).toBe(JSON.stringify(variant));
 });

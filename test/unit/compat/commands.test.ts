@@ -6,7 +6,7 @@ import { readOptions } from '../../../src/demo/options.ts';
 import { FakeTerminal } from '../ctl/a-session.ts';
 import { released } from './released.ts';
 
-const { kornakctl, kornak } = released('commands') as {
+const { kornakctl, kornak } = released('commands', '0.1.0') as {
   kornakctl: { globalFlags: readonly string[]; commands: Record<string, readonly string[]> };
   kornak: Record<string, string>;
 };

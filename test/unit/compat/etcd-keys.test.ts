@@ -11,7 +11,7 @@ import { released } from './released.ts';
 
 type Moment = 'bootstrap' | 'scheduled' | 'paused' | 'switchover' | 'afterFailover';
 
-const moments = released('etcd') as Record<Moment, { revision: number; keys: readonly StoredKey[] }>;
+const moments = released('etcd', '0.1.0') as Record<Moment, { revision: number; keys: readonly StoredKey[] }>;
 const KEYS = keysFor('service', 'demo');
 
 const viewAt = (moment: Moment): ClusterView => decodeCluster(moments[moment].keys, moments[moment].revision, KEYS);

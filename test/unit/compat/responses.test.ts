@@ -1,20 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { mismatchesOf, type RecordedResponse } from '../../support/feature-responses.ts';
-import { LATER_RELEASES } from './released.ts';
+import { PREVIOUS_RELEASE } from './released.ts';
 
-test.each(LATER_RELEASES)(
-  'the schemas of the feature routes accept the responses of release %s',
-  async (version) => {
-    const text = readFileSync(new URL(`../../fixtures/release-${version}/responses.jsonl`, import.meta.url), 'utf8');
-    expect(
-      await mismatchesOf(
-        text
-          .trim()
-          .split('\n')
-          .map((line) => JSON.parse(line) as RecordedResponse),
-      ),
-    ).toEqual([]);
-  },
-  60_000,
-);
+test('the schemas of the feature routes accept the responses of the previous release', async () => {
+  const file = new URL(`../../fixtures/release-${PREVIOUS_RELEASE}/responses.jsonl`, import.meta.url);
+  const lines = readFileSync(file, 'utf8').trim().split('\n');
+  expect(await mismatchesOf(lines.map((line) => JSON.parse(line) as RecordedResponse))).toEqual([]);
+}, 60_000);

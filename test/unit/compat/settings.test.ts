@@ -21,7 +21,7 @@ type Variables = readonly {
   readonly value: unknown;
 }[];
 
-const { local, dynamic, variables } = released('settings') as {
+const { local, dynamic, variables } = released('settings', '0.1.0') as {
   local: Samples;
   dynamic: Samples;
   variables: Variables;

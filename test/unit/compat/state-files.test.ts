@@ -19,7 +19,7 @@ import { released } from './released.ts';
 
 type Files = Readonly<Record<string, string>>;
 
-const files = released('files') as { stateDir: Files; dataDir: Files; unfinished: Files };
+const files = released('files', '0.1.0') as { stateDir: Files; dataDir: Files; unfinished: Files };
 const DIVERGENCE_ID = '20261226T181206';
 
 let home: string;

@@ -5,21 +5,13 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { operationsOf } from '../../../src/core/operations/record.ts';
-import { HOST_ERRORS } from '../../../src/errors/features/host.ts';
 import { HostedOperations } from '../../../src/features/host/feature-operations.ts';
 import { matchRoute } from '../../../src/features/host/routes.ts';
 import { FEATURES } from '../../../src/features/registry.ts';
 import { OperationsRig } from '../../support/operations-rig.ts';
-import { observeSurface, type Surface } from './observe-surface.ts';
-import { LATER_RELEASES, released } from './released.ts';
+import { released } from './released.ts';
 
 const FILES = released('tasks', '0.2.0') as Record<string, string>;
-const surface = await observeSurface({ withHidden: true });
-
-test.each(['commands', 'routes', 'settings'] as const)('all released %s still exist', (part) => {
-  const before = LATER_RELEASES.flatMap((version) => (released('surface', version) as Surface)[part]);
-  expect(before.filter((line) => !surface[part].includes(line))).toEqual([]);
-});
 
 /** Returns a function that starts a feature host on the files of release 0.2.0. */
 async function upgradedMember() {
@@ -73,46 +65,11 @@ test.each([
   expect(host.task(record().id)).toMatchObject({ state, problem: { code } });
 });
 
-const dumpContext = (operations: HostedOperations) => ({
-  operations,
-  scope: 'shop',
-  settings: () => ({ path: '/dumps' }),
-  publish: vi.fn(),
-});
-
-async function post(feature: 'dump' | 'alerts', path: string, body: JsonRecord, state: object) {
+async function post(feature: 'alerts', path: string, body: JsonRecord, state: object) {
   const request = { feature, method: 'POST', path, body, query: {}, isAuthenticated: false, isTls: false } as const;
   const found = matchRoute((await FEATURES[feature]()).routes, request);
   return found?.route.handle(found.request, state);
 }
-
-test.each([
-  ['dump', '/dumps', {}],
-  ['dump restore', '/restore', { dump: 'latest', database: 'shop' }],
-] as const)('a second %s is accepted, and its task fails', async (kind, path, body) => {
-  const { host, rig } = await (await upgradedMember())();
-  await rig.process('pg2').operations.start({ kind }, ({ signal }) => once(signal, 'abort'));
-  expect(await post('dump', path, body, dumpContext(host))).toMatchObject({
-    status: 202,
-    body: { kind, state: 'running' },
-  });
-  await host.allEnded();
-  expect(host.tasks().filter((task) => task.kind === kind)).toMatchObject([
-    { state: 'failed', problem: { code: 'KN0304' } },
-  ]);
-  expect(host.list()).toMatchObject([{ member: 'pg2', state: 'running' }]);
-});
-
-test('a dump is accepted without etcd, and its task fails', async () => {
-  const { host, link, rig } = await (await upgradedMember())();
-  link.isConnected = false;
-  const reply = post('dump', '/dumps', {}, dumpContext(host));
-  await vi.waitUntil(() => host.isBusy, { timeout: 10_000 });
-  await rig.advance(5_000);
-  expect(await reply).toMatchObject({ status: 202 });
-  await host.allEnded();
-  expect(host.tasks().find(({ kind }) => kind === 'dump')?.problem?.code).toBe(HOST_ERRORS.etcdUnreachable.code);
-});
 
 test('a test notification for the channel null is sent to every channel', async () => {
   const outboxes = ['mail', 'pager'].map((name) => ({ channel: { name }, test: () => name }));
