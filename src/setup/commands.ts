@@ -5,7 +5,7 @@ import { collect, FORCE, PLAN_OPTIONS } from '../ctl/shared-options.ts';
 import type { Terminal } from '../ctl/terminal/terminal.ts';
 import { unpairedCa } from '../features/admin/cli/tls/command.ts';
 import { SECRET_KINDS } from './credentials/secret-kinds.ts';
-import { drillCommand, holdDrillCommand, watchDrillCommand } from './drill/command.ts';
+import { drillCommand } from './drill/command.ts';
 import { recoverCommand } from './recover/command.ts';
 import { updateCommand } from './update/command.ts';
 import { windowCommand } from './window/command.ts';
@@ -56,27 +56,6 @@ const init = subcommand('init [file]', {
     command.error('error: these options need --node', { exitCode: 2 });
   else terminal.out(await (await import('./cluster-file/sample-file.ts')).writeSampleFile(path));
   return 0;
-});
-
-// `--from-backup` of release 0.4 runs these two on a node.
-const rebuildSource = subcommand('rebuild-source', {
-  summary: 'Describe the backup to rebuild from',
-  examples: [],
-  placement: 'local',
-  isHidden: true,
-}).runWithoutSession(async (_input, { terminal }) => {
-  const onNode = await import('./rebuild/on-node.ts');
-  return onNode.answer(terminal, onNode.describeSource);
-});
-
-const rebuildState = subcommand('rebuild-state', {
-  summary: 'Describe the state of a rebuild',
-  examples: [],
-  placement: 'local',
-  isHidden: true,
-}).run(async (_input, session) => {
-  const onNode = await import('./rebuild/on-node.ts');
-  return onNode.answer(session.terminal, (request) => onNode.describeState(request, session));
 });
 
 const OLDER_SECRETS = { '--allow-older-secrets': 'continue although the hosts were given newer secrets than you have' };
@@ -205,10 +184,6 @@ export const setupCommand = commandGroup('setup', {
     windowCommand,
     drillCommand,
     render,
-    rebuildSource,
-    rebuildState,
-    watchDrillCommand,
-    holdDrillCommand,
   ],
 });
 

@@ -65,7 +65,7 @@ const DETAIL_CHARS = 400;
 let holder: RecordHolder | undefined;
 
 /** A drill waits long enough for a short backup to finish. */
-export function recordRequest(record: NewRecord): OperationRequest {
+function recordRequest(record: NewRecord): OperationRequest {
   return record.kind === 'setup'
     ? { ...record, withoutEtcd: 'continue' }
     : { ...record, waitMs: 45_000, waitsFor: ({ kind }) => kind !== record.kind };

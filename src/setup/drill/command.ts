@@ -31,33 +31,3 @@ export const drillCommand = subcommand('drill <file>', {
 );
 
 export type DrillOptions = FlagsOf<typeof drillCommand>;
-
-// The drill of release 0.4 runs these two on a node.
-export const watchDrillCommand = subcommand('watch-drill', {
-  summary: 'Watch the cluster during a drill',
-  examples: [],
-  placement: 'local',
-  isHidden: true,
-}).run(async (_input, session) => {
-  await (await import('./watcher.ts')).serveWatcher(session, { input: process.stdin, output: process.stdout });
-  return 0;
-});
-
-export const holdDrillCommand = subcommand('hold-drill <caller> <detail>', {
-  summary: 'Keep the operation record of a running drill',
-  examples: [],
-  placement: 'local',
-  isHidden: true,
-}).run(async ({ caller: requestedBy, detail }, session) => {
-  const [{ holdRecord }, { namedCluster }, { recordRequest }] = await Promise.all([
-    import('../../client/record/remote-owner.ts'),
-    import('../../client/read-cluster.ts'),
-    import('../apply/recorded.ts'),
-  ]);
-  await holdRecord(
-    session.dcs.operations(namedCluster(undefined, session)),
-    recordRequest({ kind: 'fire drill', detail, requestedBy }),
-    { input: process.stdin, output: process.stdout },
-  );
-  return 0;
-});

@@ -1,6 +1,4 @@
 // A process takes too long to start for a measurement, so the drill keeps one session open on a node.
-import { createInterface } from 'node:readline';
-import { z } from 'zod';
 import { storedEventsOf } from '../../api/status/stored-event.ts';
 import type { Client } from '../../client/client.ts';
 import { probeMember } from '../../client/members/probe.ts';
@@ -9,9 +7,7 @@ import { lagsByDesign } from '../../client/members/roles.ts';
 import { factsOf } from '../../client/planned-work/facts.ts';
 import { whyUnprotected } from '../../client/planned-work/verdict.ts';
 import { namedCluster, tryRead } from '../../client/read-cluster.ts';
-import type { Pipes } from '../../client/record/remote-owner.ts';
 import type { StoredEvent } from '../../core/explain/failover-chain.ts';
-import { recordFromJson } from '../../core/layout/fields.ts';
 import { DRILL_ERRORS } from '../../errors/features/drill.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
@@ -20,11 +16,12 @@ import { HostSession } from '../remote/call-host.ts';
 import { defineCall } from '../remote/call.ts';
 import type { ShellFor } from '../remote/connections.ts';
 
-const QUESTION = z.object({ without: z.string().optional(), events: z.boolean().optional() });
-type Question = z.output<typeof QUESTION>;
+interface Question {
+  readonly without?: string | undefined;
+  readonly events?: boolean;
+}
 
 export interface ClusterState {
-  readonly version: 1;
   readonly leader?: string | undefined;
   /** When the leader's PostgreSQL started. */
   readonly startedAt?: string | undefined;
@@ -44,16 +41,10 @@ export const WATCH_CLUSTER = defineCall({
   run: async (question: Question) => readState(await nodeClient(), question),
 });
 
-/** For the drill of release 0.4. */
-export async function serveWatcher(client: Client, { input, output }: Pipes): Promise<void> {
-  for await (const line of createInterface({ input }))
-    output.write(`${JSON.stringify(await readState(client, QUESTION.parse(recordFromJson(line))))}\n`);
-}
-
 async function readState(client: Client, { without, events }: Question): Promise<ClusterState> {
   const reading = await tryRead(namedCluster(undefined, client), client);
-  if ('why' in reading) return { version: 1, whyUnprotected: reading.why };
-  if (events === true) return { version: 1, events: [...reading.events()] };
+  if ('why' in reading) return { whyUnprotected: reading.why };
+  if (events === true) return { events: [...reading.events()] };
   const { view } = reading;
   const asked = view.members.filter(({ name }) => name !== without);
   const probes = await Promise.all(asked.map((member) => probeMember(member, client, { budgetMs: MEMBER_MS })));
@@ -65,7 +56,6 @@ async function readState(client: Client, { without, events }: Question): Promise
     .map(({ name }) => ({ name, status: statuses.get(name) }));
   const advancing = progress.note(awaited, statuses.get(leader ?? '')?.lsn, performance.now());
   return {
-    version: 1,
     leader,
     startedAt,
     advancing,

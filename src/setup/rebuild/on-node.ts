@@ -2,14 +2,11 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { z } from 'zod';
 import type { Client } from '../../client/client.ts';
 import { namedCluster } from '../../client/read-cluster.ts';
 import { type BackupSettings, repositoriesOf } from '../../config/features/backup.ts';
 import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { unfinishedRestore } from '../../core/model/restore.ts';
-import { reportingFailure } from '../../ctl/output/json-failure.ts';
-import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
 import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
@@ -32,7 +29,6 @@ import { type Deadline, deadlineIn } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { linesOf } from '../observe/host-facts.ts';
-import { jsonOf } from '../observe/live-cluster.ts';
 import { nodeClient } from '../observe/node-access.ts';
 import { defineCall } from '../remote/call.ts';
 import { foreignTimelineNotes } from '../../features/restore/plan/foreign-timeline.ts';
@@ -41,15 +37,20 @@ import { allBackupsOf } from '../../features/repository/pgbackrest/info.ts';
 
 const READ_MS = 240_000;
 const OR_REMOVE = 'if one of the two repositories is lost, take it out of the file';
-const MAP = z.record(z.string(), z.unknown());
-const SOURCE_REQUEST = z.object({
-  cluster: z.string(),
-  backup: MAP,
-  time: z.string().optional(),
-  repoTime: z.string().optional(),
-});
-/** With `config`, it writes /config unless a restore has begun. `mustBeNew`: no agent of this rebuild has run yet. */
-const STATE_REQUEST = z.object({ config: MAP.optional(), mustBeNew: z.boolean().optional() });
+
+interface SourceRequest {
+  readonly cluster: string;
+  readonly backup: JsonRecord;
+  readonly time?: string | undefined;
+  readonly repoTime?: string | undefined;
+}
+
+interface StateRequest {
+  /** It is written to /config, unless a restore has begun. */
+  readonly config?: JsonRecord | undefined;
+  /** No agent of this rebuild has run yet. */
+  readonly mustBeNew?: boolean | undefined;
+}
 
 export interface Source {
   readonly majorVersion: number;
@@ -81,7 +82,7 @@ interface Reading {
   readonly notes: readonly string[];
 }
 
-export const READ_SOURCE = defineCall<z.infer<typeof SOURCE_REQUEST>, Source>({
+export const READ_SOURCE = defineCall<SourceRequest, Source>({
   name: 'read the repository',
   user: 'postgres',
   limitMs: READ_MS + 60_000,
@@ -96,20 +97,11 @@ export const READ_RESTORE = defineCall({
 export const WRITE_CONFIG = defineCall({
   name: 'write the dynamic configuration',
   changes: true,
-  run: async (request: z.infer<typeof STATE_REQUEST>) => describeState(request, await nodeClient()),
+  run: async (request: StateRequest) => describeState(request, await nodeClient()),
 });
 
-/** For setup of release 0.4, which sends the request to a hidden command. */
-export function answer(terminal: Terminal, work: (request: unknown) => Promise<object>): Promise<number> {
-  return reportingFailure(terminal, true, async () => {
-    terminal.out(JSON.stringify(await work(jsonOf(await terminal.read('-')))));
-    return 0;
-  });
-}
-
 /** Only reads. Throws Refusal if a repository is unreadable, or the target is out of reach. */
-export async function describeSource(request: unknown): Promise<Source> {
-  const { cluster, backup, time, repoTime } = SOURCE_REQUEST.parse(request);
+export async function describeSource({ cluster, backup, time, repoTime }: SourceRequest): Promise<Source> {
   const target: Target = time === undefined ? { kind: 'latest', value: '' } : { kind: 'time', value: time };
   const settings = settingsFor({ local: { kornak: { backup } }, shared: {} });
   const all = repositoriesOf(settings.readOnly ?? settings);
@@ -200,8 +192,7 @@ async function read(
   }
 }
 
-export async function describeState(request: unknown, client: Client): Promise<RestoreState> {
-  const { config, mustBeNew } = STATE_REQUEST.parse(request);
+async function describeState({ config, mustBeNew }: StateRequest, client: Client): Promise<RestoreState> {
   const cluster = namedCluster(undefined, client);
   const { dcs } = client;
   const { view } = await dcs.read(cluster);

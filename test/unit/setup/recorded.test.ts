@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { PassThrough } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { OPERATOR_VARIABLE, operatorIdentity } from '../../../src/client/operator-identity.ts';
-import { holdRecord, RecordHolder } from '../../../src/client/record/remote-owner.ts';
+import { RecordHolder } from '../../../src/client/record/remote-owner.ts';
 import { HOST_ERRORS } from '../../../src/errors/features/host.ts';
 import { SETUP_ERRORS } from '../../../src/errors/features/setup.ts';
 import { OPERATION_ERRORS } from '../../../src/errors/operations.ts';
@@ -117,16 +117,6 @@ it('stops before the next step when the connection to the holder drops', async (
   await expect(apply()).rejects.toMatchObject(failure(SETUP_ERRORS.connectionLost));
   expect(onScript).toHaveBeenCalledOnce();
   await expect.poll(record).toMatchObject({ state: 'interrupted' });
-});
-
-it('still holds the record for setup of an earlier release', async () => {
-  const { node, record } = aRun();
-  const input = new PassThrough();
-  const output = new PassThrough();
-  input.write('{"kind":"confirm","progress":{"phase":"a"}}\n{"kind":"end"}\n');
-  await holdRecord(node.operations, { kind: 'setup' }, { input, output });
-  expect(String(output.read())).toBe(`{"version":1,"id":"${(await record())?.id}"}\n{"version":1}\n{"version":1}\n`);
-  expect(await record()).toMatchObject({ state: 'succeeded' });
 });
 
 it('has the commands on a host name the operator, and not root on that host', () => {
