@@ -1,4 +1,4 @@
-// KN0874 to KN0878: setup's checks of other firewalls, of the distribution, and of a new node's tablespaces.
+// KN0874 to KN0878, and KN0891: setup's checks of other firewalls, of the hosts' software, and of a new node's tablespaces.
 import { defineError } from '../problem.ts';
 
 export const PREFLIGHT_ERRORS = {
@@ -26,5 +26,10 @@ export const PREFLIGHT_ERRORS = {
     code: 'KN0878',
     message: '{host} cannot be cloned, because postgres can neither use nor create the tablespace directory {path}',
     hint: 'mount its disk there, run "install -d -o postgres -g postgres -m 700 {path}" on that host, and apply again',
+  }),
+  releaseTooOld: defineError({
+    code: 'KN0891',
+    message: 'Kornak is older than {oldest} on {hosts}, and cannot run beside this release',
+    hint: 'install {oldest} first: with kornakctl {oldest}, run "kornakctl setup update FILE" and "kornakctl setup apply FILE"; or accept an outage: run "systemctl stop kornak" on those nodes, the primary last, and then "kornakctl setup apply FILE" with this kornakctl',
   }),
 };

@@ -195,7 +195,7 @@ export const SETUP_ERRORS = {
   }),
   noPackageFile: defineError({
     code: 'KN0826',
-    message: 'Kornak is not installed on {host}, and {name} was not found',
+    message: '{host} needs the Kornak package, and {name} was not found',
     hint: 'put that file beside the cluster file, or name it with --package; "npm run package" builds it',
   }),
   noLinuxNode: defineError({

@@ -153,7 +153,7 @@ export interface Catalog {
   /** The directories of the tablespaces outside the data directory. */
   readonly tablespaces?: readonly string[];
   readonly hasPoolerAccess: boolean;
-  /** Some database has PgBouncer's lookup function of releases up to 0.7. */
+  /** Some database has the schema kornak_pgbouncer, with PgBouncer's old lookup function. */
   readonly hasOldLookup?: boolean;
   /** The databases whose owner cannot use their pg_cron. */
   readonly closedSchedulers?: readonly string[];
@@ -175,8 +175,6 @@ export interface LiveCluster {
   readonly dataBytes: number;
   /** Whether a drill has restored a backup from the current repository. */
   readonly hasTestedRestore?: boolean;
-  /** Whether a repository has backups with marks. */
-  readonly hasKeptBackups?: boolean;
   /** Read only for a plan that stops a node's PostgreSQL. */
   readonly diagnosis?: Diagnosis;
 }

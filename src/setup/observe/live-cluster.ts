@@ -15,7 +15,7 @@ import { PATHS } from '../render/layout.ts';
 import type { Catalog, LiveCluster } from './facts.ts';
 import { column, nodeClient, primarySql, type Servers } from './node-access.ts';
 
-interface Status extends Pick<LiveCluster, 'members' | 'config' | 'hasTestedRestore' | 'hasKeptBackups'> {
+interface Status extends Pick<LiveCluster, 'members' | 'config' | 'hasTestedRestore'> {
   /** etcd has no key for the cluster. */
   readonly isAbsent?: boolean;
   /** Why etcd could not be read. There are no members then. */
@@ -61,13 +61,7 @@ export async function readStatus(): Promise<Status> {
     config: isEmpty ? undefined : withoutSecrets(config),
     isAbsent,
     hasTestedRestore,
-    hasKeptBackups: reading.featureKeys?.('backup').some(listsKeptBackups) === true,
   };
-}
-
-function listsKeptBackups({ key, value }: { readonly key: string; readonly value: string }): boolean {
-  const kept = ['state', 'second/state'].includes(key) && recordFromJson(value)?.['kept'];
-  return Array.isArray(kept) && kept.length > 0;
 }
 
 export const READ_STATUS = defineCall({ name: 'read the members', run: readStatus });
@@ -76,10 +70,10 @@ export const READ_STATUS = defineCall({ name: 'read the members', run: readStatu
 export const READ_CLUSTER = defineCall({
   name: 'read the state of the cluster',
   async run(request: Servers & { readonly databases: readonly string[] }): Promise<LiveCluster | undefined> {
-    const { members, config, why, hasTestedRestore = false, hasKeptBackups = false } = await readStatus();
+    const { members, config, why, hasTestedRestore = false } = await readStatus();
     if (why !== undefined) return undefined;
     const catalog = await readCatalog(request, request.databases).catch(() => undefined);
-    return { members, config, catalog, hasTestedRestore, hasKeptBackups, dataBytes: catalog?.dataBytes ?? 0 };
+    return { members, config, catalog, hasTestedRestore, dataBytes: catalog?.dataBytes ?? 0 };
   },
 });
 

@@ -7,6 +7,7 @@ import { accessing } from '../cluster-file/accessing.ts';
 import type { Host } from '../cluster-file/cluster-spec.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Observer, outputOf } from './observe.ts';
+import { isTooOld, OLDEST_RELEASE } from './oldest-release.ts';
 
 export interface PackageFile {
   readonly path: string;
@@ -18,7 +19,7 @@ const READ_MS = 60_000;
 /** A package is an ar archive. Its second member has the control fields, and that member's header has its size. */
 const CONTROL = { sizeAt: 120, sizeEnd: 130, start: 132 };
 
-/** `host` decodes the start of the file, because this machine may have no dpkg. */
+/** `host` decodes the start of the file, because this machine may have no dpkg. Throws Refusal if setup cannot install it. */
 export async function readPackageFile(
   path: string,
   host: Host,
@@ -32,5 +33,9 @@ export async function readPackageFile(
   const [name, version = '', architecture = ''] = (await outputOf(host, command, context, READ_MS)).split(' ');
   if (name !== KORNAK_PACKAGE)
     throw new Refusal(SETUP_ERRORS.badPackageFile({ path, reason: 'it is not a Debian package of Kornak' }));
+  if (isTooOld(version)) {
+    const reason = `it has version ${version}, and this kornakctl needs ${OLDEST_RELEASE} or newer`;
+    throw new Refusal(SETUP_ERRORS.badPackageFile({ path, reason }));
+  }
   return { path, version, architecture };
 }

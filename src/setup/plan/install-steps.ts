@@ -10,6 +10,7 @@ import {
   ownSystemId,
   type StockService,
 } from '../observe/facts.ts';
+import { hasTooOldKornak } from '../observe/oldest-release.ts';
 import { REPLACEMENTS, STOCK_UNITS, stockClusterUnit } from '../observe/stock-services.ts';
 import type { BlueprintBase } from '../render/blueprint.ts';
 import { portsOf } from '../render/firewall-files.ts';
@@ -22,8 +23,11 @@ const LEGACY_TIME_ZONES = 'tzdata-legacy';
 /** Their tzdata has all time zones. */
 const WITHOUT_LEGACY_TIME_ZONES = new Set(['debian 11', 'debian 12', 'ubuntu 20.04', 'ubuntu 22.04']);
 
+/** Includes Kornak if its package is too old. */
 export function missingPackages(host: ObservedHost, spec: ClusterSpec, version: number): readonly string[] {
-  return packagesOf(host, spec, version).filter((name) => !host.facts.packages.has(name));
+  return packagesOf(host, spec, version).filter(
+    (name) => !host.facts.packages.has(name) || (name === KORNAK_PACKAGE && hasTooOldKornak(host)),
+  );
 }
 
 /**
@@ -109,9 +113,10 @@ export function installActions(
  * An unconfigured package keeps its version, because only an update may replace the files of a running server.
  * `--package` can replace a broken Kornak that setup has not configured and that is not running.
  */
-export function keptVersion({ facts }: ObservedHost, name: string): string | undefined {
+export function keptVersion(host: ObservedHost, name: string): string | undefined {
+  const { facts } = host;
   const isUnused = facts.manifest === undefined && !isRunning(facts, UNITS.agent);
-  return name === KORNAK_PACKAGE && isUnused ? undefined : facts.unconfigured?.get(name);
+  return name === KORNAK_PACKAGE && (isUnused || hasTooOldKornak(host)) ? undefined : facts.unconfigured?.get(name);
 }
 
 function installAction(host: ObservedHost, missing: readonly string[], packageFile: string | undefined): Action {

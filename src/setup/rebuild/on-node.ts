@@ -32,8 +32,7 @@ import { linesOf } from '../observe/host-facts.ts';
 import { nodeClient } from '../observe/node-access.ts';
 import { defineCall } from '../remote/call.ts';
 import { foreignTimelineNotes } from '../../features/restore/plan/foreign-timeline.ts';
-import { isEndOnly, keepReasons } from '../../features/repository/marks.ts';
-import { allBackupsOf } from '../../features/repository/pgbackrest/info.ts';
+import { isEndOnly } from '../../features/repository/marks.ts';
 
 const READ_MS = 240_000;
 const OR_REMOVE = 'if one of the two repositories is lost, take it out of the file';
@@ -56,7 +55,6 @@ export interface Source {
   readonly majorVersion: number;
   readonly backup: { readonly label: string; readonly bytes: number };
   readonly lastWalAt: string;
-  readonly hasKeptBackups?: boolean;
   /** Those that have backups. `isSecond` is its place in the given file. */
   readonly repositories: readonly {
     readonly location: string;
@@ -129,7 +127,6 @@ export async function describeSource({ cluster, backup, time, repoTime }: Source
     majorVersion: found[0].catalog.majorVersion,
     backup: { label: route.backup.label, bytes: route.backup.bytes },
     lastWalAt: new Date(route.lastStoredMs).toISOString(),
-    hasKeptBackups: found.some(({ catalog }) => keepReasons(allBackupsOf(catalog), Date.now()).size > 0),
     repositories: found
       .toSorted((a, b) => lastStoredMs(b) - lastStoredMs(a))
       .map(({ catalog: { backups }, location, isSecond }) => ({

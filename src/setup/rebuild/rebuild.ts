@@ -152,7 +152,6 @@ async function prepare(record: Rebuild, source: Source | undefined, run: Run): P
     {
       ...run.options,
       rebuild: record,
-      hasKeptBackups: source?.hasKeptBackups,
       savedConfig: source && savedIn(source)?.config,
       planner: (input) => planRebuild(input, source),
     },
@@ -170,7 +169,7 @@ async function installReader(host: ObservedHost, run: Run): Promise<boolean> {
   const packages = ['pgbackrest'].filter((name) => sources.length > 0 || !host.facts.packages.has(name));
   const packageFile = host.facts.packages.has(KORNAK_PACKAGE)
     ? undefined
-    : await packageToCopy(host, options, terminal);
+    : await packageToCopy(host, options, run, terminal);
   if (typeof packageFile === 'object') throw new Refusal(packageFile);
   if (packages.length === 0 && packageFile === undefined) return true;
   const observation = { hosts, leaving: [], wasCreated: false, etcd: undefined, cluster: undefined };
@@ -208,7 +207,7 @@ async function withSavedFile(
     await accessing(copy, () => writeFile(copy, `${yamlLines(saved.file)}\n`, { mode: 0o600 }));
   const notes = [
     saved === undefined &&
-      `The repository has no cluster file, as before Kornak 0.4. Check that ${options.file} has the extensions, clients and retention that you need.`,
+      `The repository has no cluster file. Check that ${options.file} has the extensions, clients and retention that you need.`,
     isCompleted && `${options.file} gets these settings of the original: ${added.join(', ')}.`,
     omitted.length > 0 &&
       `These settings of the original are left out: ${omitted.join(', ')}. Copy them from ${copy} if you need them.`,

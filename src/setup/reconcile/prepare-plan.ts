@@ -28,6 +28,7 @@ import { type FileRecord, recordFiles } from '../installed/file-record.ts';
 import { type Applied, appliedBefore } from '../installed/applied-file.ts';
 import { type HostProbe, type Observation, type ObservedHost, ownFile, ownSystemId } from '../observe/facts.ts';
 import { accessProblem, formerHosts, type Observer, readCluster, readFacts, readLeaving } from '../observe/observe.ts';
+import { checkRunningReleases } from '../observe/oldest-release.ts';
 import { neededPorts, probeHost } from '../observe/probe.ts';
 import { virtualIpProblems } from '../observe/virtual-ip.ts';
 import { checkOrigin, type OriginOptions } from './file-origin.ts';
@@ -62,7 +63,6 @@ import { finalBlueprint, KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { PATHS } from '../render/layout.ts';
 import { smallestHardware } from '../../features/admin/tune/propose.ts';
 import { pauseProblems } from '../plan/pause-problems.ts';
-import { keepsBackups, olderReleaseProblems } from '../plan/kept-backups.ts';
 import { readPackageFile } from '../observe/read-package.ts';
 
 export interface PlanOptions
@@ -76,8 +76,6 @@ export interface PlanOptions
   readonly replacing?: Secrets | undefined;
   /** For `--from-backup`. The hosts of the original do not count as leaving. */
   readonly rebuild?: Rebuild;
-  /** The repository to rebuild from has backups with marks. */
-  readonly hasKeptBackups?: boolean | undefined;
   /** The /config of the cluster to rebuild. */
   readonly savedConfig?: JsonRecord | undefined;
   readonly planner?: (input: PlanInput) => Plan;
@@ -138,6 +136,7 @@ async function survey(
   const observer = { ...given, spec };
   checkRecovery([...hosts, ...leaving]);
   checkOwnVersion([...hosts, ...leaving], options);
+  checkRunningReleases([...hosts, ...leaving]);
   const newer = newerOnHosts(stored, [...hosts, ...leaving]);
   if (newer.length > 0 && options.allowOlderSecrets !== true)
     throw new Refusal(TEAM_ERRORS.olderSecrets({ dir: secretsDir, names: newer.join(', ') }));
@@ -189,7 +188,7 @@ async function prepareWith(
     .filter((host) => missingPackages(host, spec, version).includes(KORNAK_PACKAGE))
     .filter((host) => keptVersion(host, KORNAK_PACKAGE) === undefined)
     .find((host) => options.package !== undefined || !getsKornakFromApt(spec, probes.get(host.address)));
-  const found = lacking && (await packageToCopy(lacking, options, terminal));
+  const found = lacking && (await packageToCopy(lacking, options, observer, terminal));
   const surveyed = { spec, fixed, observation, probes };
   refuse(
     [
@@ -197,7 +196,7 @@ async function prepareWith(
       ...lz4Problems(surveyed, observation.cluster?.config ?? options.savedConfig),
       ...pauseProblems(options.file, spec, observation.cluster?.config),
       ...(await virtualIpProblems(observation, observer)),
-      ...(isProblem(found) ? [found] : await keptBackupProblems(observation, found, options, observer)),
+      ...(isProblem(found) ? [found] : []),
     ],
     terminal,
   );
@@ -235,22 +234,6 @@ function seenBefore(applied: Applied, stored: Secrets, { rebuild }: ClusterSpec)
   return typeof applied === 'object' && rebuild === undefined && knownHosts(stored).length > 0
     ? applied.spec
     : undefined;
-}
-
-async function keptBackupProblems(
-  observation: Observation,
-  packageFile: string | undefined,
-  options: PlanOptions,
-  observer: Observer,
-): Promise<readonly Problem[]> {
-  const [host] = observation.hosts;
-  if (host === undefined || !(options.hasKeptBackups === true || keepsBackups(observer.spec, observation))) return [];
-  // Without --package, the file has this kornakctl's version.
-  const given = options.package && packageFile;
-  return olderReleaseProblems(
-    observation.hosts,
-    given ? (await readPackageFile(given, host, observer)).version : undefined,
-  );
 }
 
 function ordinaryPlan(input: PlanInput): Plan {
@@ -327,15 +310,21 @@ function targetsOf({ local }: PlanOptions, { hosts }: ClusterSpec, stored: Secre
   return hosts.slice(index, index + 1);
 }
 
+/** Throws Refusal if `--package` names a file that setup cannot install. */
 export async function packageToCopy(
   host: ObservedHost,
   options: PlanOptions,
+  observer: Observer,
   terminal: Terminal,
 ): Promise<string | Problem> {
   const { architecture } = host.facts;
   await buildIfMissing(options, architecture, terminal);
   const name = options.package ?? packageName(architecture);
-  return findPackageFile(options, architecture) ?? SETUP_ERRORS.noPackageFile({ host: hostLabel(host), name });
+  const path = findPackageFile(options, architecture);
+  if (path === undefined) return SETUP_ERRORS.noPackageFile({ host: hostLabel(host), name });
+  // Any other file has this kornakctl's version in its name.
+  if (options.package !== undefined) await readPackageFile(path, host, observer);
+  return path;
 }
 
 function isProblem(value: unknown): value is Problem {

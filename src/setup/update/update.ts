@@ -12,6 +12,7 @@ import { type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts
 import { readClusterFile } from '../cluster-file/read-cluster-file.ts';
 import type { ObservedHost } from '../observe/facts.ts';
 import { type Observer, readFacts } from '../observe/observe.ts';
+import { checkInstalledReleases } from '../observe/oldest-release.ts';
 import { type Plan, type Stage, stepsOf } from '../plan/step.ts';
 import { buildIfMissing, findPackageFile, packageName } from '../reconcile/package-file.ts';
 import { runDoctor } from '../reconcile/plan-and-apply.ts';
@@ -62,6 +63,7 @@ export async function readHosts(
     if ('code' in host) throw new Refusal(host);
     return host;
   });
+  checkInstalledReleases(hosts);
   const spec = withImpliedProtection(specOnHosts(observer.spec, hosts), hosts);
   const layoutOf = (all: readonly Host[]): string =>
     all

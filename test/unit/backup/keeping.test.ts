@@ -8,9 +8,7 @@ import { coverageOf } from '../../../src/features/repository/coverage.ts';
 import { type Keeping, keepingFromText, keepingOf } from '../../../src/features/repository/marks.ts';
 import { settingsFor } from '../../../src/features/repository/settings.ts';
 import { requestOf } from '../../../src/features/restore/cli/flags.ts';
-import { keepsBackups, olderReleaseProblems } from '../../../src/setup/plan/kept-backups.ts';
 import { member, patroniMember, view } from '../../support/core-builders.ts';
-import { bareHosts, running, specOf } from '../setup/fixtures.ts';
 import { aBackup, aCatalog, segments } from './a-catalog.ts';
 
 const keeping: Keeping = { version: 1, marks: [{ kind: 'name', name: 'audit', until: null }] };
@@ -79,14 +77,4 @@ test('an older agent prevents the settings, and Patroni does not', () => {
   expect(keepingRefusals(view({ members: [current, member('b')] }), config)).toHaveLength(1);
   expect(keepingRefusals(view({ members: [current, member('b')] }), { ttl: 30 })).toEqual([]);
   expect(keepingRefusals(view({ members: [current, patroniMember('b')] }), config)).toEqual([]);
-});
-
-test('setup gives no older release to a cluster that keeps backups', () => {
-  const [plain, monthly] = [specOf([1]), specOf([1], 'backup: {repository: {path: /b}, retention: {monthly: 12}}')];
-  const { cluster } = running(plain, plain);
-  expect([plain, monthly].map((spec) => keepsBackups(spec, { cluster }))).toEqual([false, true]);
-  expect(keepsBackups(plain, { cluster: cluster && { ...cluster, hasKeptBackups: true } })).toBe(true);
-  const { hosts } = bareHosts(plain);
-  expect(olderReleaseProblems(hosts, '0.8.0')).toMatchObject([{ code: 'KN0153' }]);
-  expect(olderReleaseProblems(hosts, '0.10.0')).toEqual([]);
 });

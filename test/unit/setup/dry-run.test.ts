@@ -12,11 +12,12 @@ echo kornak-setup-started
 case $script in
   *host-facts.sh*) printf '\n%s' @@os debian 12 Debian @@systemd yes @@architecture amd64 @@addresses 10.0.0.1 \
     @@hardware 8000000 4 100000000000 90000000000 max 0 @@missingRepositories /mnt/backups ;;
+  *dpkg-deb*--show*) printf 'kornak %s amd64' "$(<"$0.version")" ;;
   *EPOCHREALTIME*) LC_ALL=C; echo "$EPOCHREALTIME" ;;
 esac
 `;
 
-function bareMachine(settings = '') {
+function bareMachine(settings = '', packageVersion = '0.12.0') {
   const dir = mkdtempSync(join(tmpdir(), 'kornak-dry-run-'));
   onTestFinished(() => {
     vi.unstubAllEnvs();
@@ -26,6 +27,7 @@ function bareMachine(settings = '') {
   writeFileSync(join(dir, 'ssh'), SSH, { mode: 0o755 });
   writeFileSync(file, `cluster: shop\nnodes: {n1: 10.0.0.1}\n${settings}`);
   writeFileSync(deb, '');
+  writeFileSync(join(dir, 'ssh.version'), packageVersion);
   vi.stubEnv('PATH', dir);
   return { dir, file, deb, log };
 }
@@ -55,5 +57,12 @@ test('"setup apply --dry-run" runs only the scripts of "setup plan", and writes 
   };
   expect(await scriptsOf('apply', '--dry-run', '--force')).toBe(await scriptsOf('plan'));
   expect((await runCtl(['setup', 'plan', file, '--package', deb, '--exit-code'])).code).toBe(3);
-  expect(readdirSync(dir).toSorted()).toEqual(['cluster.yml', 'kornak.deb', 'ssh', 'ssh.log']);
+  expect(readdirSync(dir).toSorted()).toEqual(['cluster.yml', 'kornak.deb', 'ssh', 'ssh.log', 'ssh.version']);
+}, 120_000);
+
+test('a plan refuses a package file that is too old', async () => {
+  const { file, deb } = bareMachine('', '0.11.0');
+  const { code, session } = await runCtl(['setup', 'plan', file, '--package', deb]);
+  expect(code).toBe(1);
+  expect(session.terminal.talkLines.join('\n')).toMatch(/KN0885.*version 0\.11\.0/);
 }, 120_000);
