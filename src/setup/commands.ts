@@ -65,7 +65,8 @@ const OLDER_KORNAKCTL = {
 
 const PLANNING = {
   '--local <host>': 'configure only this machine, which has that name in the file',
-  '--package <deb>': 'the Kornak package for hosts that lack it (default: kornak_VERSION_ARCH.deb beside the file)',
+  '--package <deb>':
+    'the Kornak package for hosts that lack it or have one that is too old (default: kornak_VERSION_ARCH.deb beside the file)',
   '--from-backup': 'restore the cluster from its repository onto new machines; by default as a rehearsal',
   '--to-time <time>': 'with --from-backup: the time to restore (default: the end of the archive)',
   '--repo-time <time>': 'with --from-backup: read a bucket with versioning as it was at this time',

@@ -12,7 +12,7 @@ import type { ShellFor } from '../remote/connections.ts';
 
 const PROBE_MS = 90_000;
 
-/** Returns false if a repair failed, or applications would fail too. A node with an earlier release cannot run it, which is only a warning. */
+/** Returns false if a repair failed, or applications would fail too. Any other failure of the probe is only a warning. */
 export async function runFinalProbe(
   node: Host,
   shellFor: ShellFor,

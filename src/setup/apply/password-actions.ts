@@ -50,7 +50,6 @@ export const CHECK_API_PASSWORDS = defineCall({
 
 function faultIn(reply: ApiReply): string | undefined {
   if (reply.kind !== 'answered') return reply.why;
-  if (reply.status === 404) return 'the agent is older than Kornak 0.6';
   if (reply.status !== 200) return `the agent answers with status ${reply.status}`;
   return recordFromJson(reply.body)?.['is_sent'] === true
     ? undefined

@@ -102,13 +102,3 @@ export function possibleLoss(fault: FaultName, { health, synchronousCommit }: Su
     ? DRILL_ERRORS.mayLoseCommits({ fault, reason: `synchronous_commit is ${synchronousCommit}` })
     : undefined;
 }
-
-/**
- * The flags of the next switchover towards `home`. A leader before 0.6.0 accepts only a synchronous standby or a site, and a manual failover
- * would lose commits if the primary died meanwhile. So the primary may first move to another node, which then chooses a new standby.
- */
-export function switchbackFlags(home: Host, { primary, health }: Survey): readonly string[] {
-  const synchronous = health.members.filter(isSynchronousStandby);
-  if (synchronous.length === 0 || synchronous.some(({ name }) => name === home.name)) return ['--candidate', home.name];
-  return home.site === undefined || home.site === primary.site ? [] : ['--site', home.site];
-}

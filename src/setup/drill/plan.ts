@@ -116,7 +116,7 @@ export function planLines({ faults, survey, writer, whyOnNode, isolation, undoS 
     const { action, isNetwork } = FAULTS[fault];
     return `${fault}: ${action}${isNetwork ? ` for ${durationText(isolation.minMs)}` : ''}`;
   });
-  const back = `switchback: ${FAULTS.switchback.action} to ${survey.primary.name}, by one or more switchovers`;
+  const back = `switchback: ${FAULTS.switchback.action} to ${survey.primary.name}, by a switchover`;
   return [
     `Fire drill of ${survey.spec.name}:`,
     ...[...steps, back].map((text, at) => `${at + 1}. ${text}`),

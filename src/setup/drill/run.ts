@@ -14,7 +14,7 @@ import { kornakctl } from '../observe/live-cluster.ts';
 import { HostSession } from '../remote/call-host.ts';
 import type { UpdateContext } from '../update/observe.ts';
 import { ANNOUNCE, isolationScript, killAgentScript, killPostgresScript } from './fault-scripts.ts';
-import { chooseTarget, type FaultName, FAULTS, type Survey, switchbackFlags } from './faults.ts';
+import { chooseTarget, type FaultName, FAULTS, type Survey } from './faults.ts';
 import { failureOf, probeSql, readAlerts } from './observe.ts';
 import { type DrillPlan, healthySurvey } from './plan.ts';
 import { type DrillResult, rowSummary } from './report.ts';
@@ -32,8 +32,6 @@ interface Run {
   readonly alertReadings: (readonly AlertStatus[] | undefined)[];
 }
 
-/** Three nodes need at most two, unless tags decide which standby is synchronous. */
-const SWITCHBACKS_MAX = 3;
 const REJOIN_MS = 120_000;
 
 /** Throws Refusal if it cannot start. A later failure is part of the result. */
@@ -93,19 +91,16 @@ async function tidyAfterFailure(run: Run): Promise<void> {
 }
 
 async function finish(
-  start: Survey,
+  survey: Survey,
   { plan, context, terminal }: Run,
   switchBack: (before: Survey) => Promise<Survey>,
 ): Promise<void> {
   const home = plan.survey.primary.name;
-  let survey = start;
-  for (let count = 0; count < SWITCHBACKS_MAX && survey.primary.name !== home; count += 1)
-    survey = await switchBack(survey);
-  await probeSql(survey.primary, DROP_TABLE_SQL, context);
-  if (survey.primary.name !== home)
+  const { primary } = survey.primary.name === home ? survey : await switchBack(survey);
+  await probeSql(primary, DROP_TABLE_SQL, context);
+  if (primary.name !== home)
     terminal.talk(
-      `Warning: the primary stays on ${survey.primary.name}, because ${home} did not become a synchronous standby. ` +
-        `"kornakctl switchover --candidate ${home}" moves it back.`,
+      `Warning: the primary is on ${primary.name}. "kornakctl switchover --candidate ${home}" moves it back.`,
     );
 }
 
@@ -141,7 +136,7 @@ function scriptOf(fault: FaultName, before: Survey, run: Run): string {
 }
 
 function switchoverScript(fault: FaultName, before: Survey, { plan, operation }: Run): string {
-  const flags = fault === 'switchback' ? switchbackFlags(plan.survey.primary, before) : [];
+  const flags = fault === 'switchback' ? ['--candidate', plan.survey.primary.name] : [];
   // With its output captured, the command finishes even if the connection ends.
   return unprepared(`export ${PARENT_VARIABLE}=${shellQuote(operation.id ?? '')}
 errors=$(${kornakctl('switchover', '--leader', before.primary.name, ...flags, '--force')} 2>&1 >/dev/null </dev/null) || { echo "$errors"; exit 1; }`);

@@ -2,9 +2,8 @@
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
-import { type ExistingFile, type HostFacts, packageVersion } from '../observe/facts.ts';
+import type { ExistingFile, HostFacts } from '../observe/facts.ts';
 import { sha256 } from '../observe/host-facts.ts';
-import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { PATHS, type Unit, UNITS } from '../render/layout.ts';
 import type { HostSetup, ManagedFile } from '../render/managed-file.ts';
 import type { Action, FileChange, Step } from './step.ts';
@@ -128,13 +127,4 @@ export class HostModel {
 function unitsToRestart({ content, restarts }: ManagedFile, before: string): readonly Unit[] {
   const { units = [], part } = restarts ?? {};
   return part !== undefined && part.exec(before)?.[0] === part.exec(content)?.[0] ? [] : units;
-}
-
-/** `apply` does not upgrade packages. */
-export function lacksGate({ host, facts }: HostModel): boolean {
-  return (
-    host.roles.includes('proxy') &&
-    packageVersion(facts, KORNAK_PACKAGE) !== undefined &&
-    facts.services.get(UNITS.gate)?.isMissing === true
-  );
 }

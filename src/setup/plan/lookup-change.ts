@@ -1,11 +1,8 @@
-// Decides when the poolers move to the current lookup function, and when the function of releases up to 0.7 goes. Pure.
-import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
+// Decides when the poolers move to the current lookup function, and when the old one is dropped. Pure.
 import { AUTH_QUERY } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';
-import { type Observation, ownSystemId, packageVersion } from '../observe/facts.ts';
-import { upstreamVersion } from '../observe/versions.ts';
+import { type Observation, ownSystemId } from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
-import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { installedAuthQuery } from '../render/proxy-files.ts';
 import type { Plan, Stage } from './step.ts';
 
@@ -14,9 +11,6 @@ interface Input {
   readonly keepsOldLookup?: boolean | undefined;
   readonly base: Pick<Blueprint, 'spec' | 'installedPool' | 'authQuery'>;
 }
-
-/** Older agents give only the old function to the databases that they import, restore or upgrade. */
-const CURRENT_SINCE = '0.8.0';
 
 /** A cluster's first poolers start with the current query, because the plan that installs them also creates its function. */
 export function withFirstLookup<T extends Input>(input: T): T {
@@ -55,12 +49,6 @@ function withCurrentQuery<T extends Input>(input: T): T {
 }
 
 /** A cluster without our proxies can only have the user's own. */
-function canUseCurrent({ base, observation }: Input): boolean {
-  return !hasOlderAgent(observation) && hostsWith('proxy', base.spec.hosts).length > 0;
-}
-
-function hasOlderAgent({ hosts, leaving }: Observation): boolean {
-  return [...hosts, ...leaving].some(
-    ({ facts }) => !isAtLeast(upstreamVersion(packageVersion(facts, KORNAK_PACKAGE) ?? CURRENT_SINCE), CURRENT_SINCE),
-  );
+function canUseCurrent({ base }: Input): boolean {
+  return hostsWith('proxy', base.spec.hosts).length > 0;
 }

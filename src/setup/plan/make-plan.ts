@@ -13,7 +13,7 @@ import { applicationNotes, connectionNotes } from './connection-notes.ts';
 import { archiveNotes } from './disk-notes.ts';
 import { EtcdModel } from './etcd-model.ts';
 import { stopAtOldAddress } from './new-address.ts';
-import { HostModel, lacksGate } from './host-model.ts';
+import { HostModel } from './host-model.ts';
 import { hostNotes } from './host-notes.ts';
 import { installActions, tablespaceChecks } from './install-steps.ts';
 import { withLookupChange } from './lookup-change.ts';
@@ -77,7 +77,7 @@ class Planner {
         observation.etcd,
         this.#models.map(({ host }) => host),
       );
-    this.#final = { ...finalBlueprint(base), withoutGate: this.#models.filter(lacksGate).map(({ host }) => host.name) };
+    this.#final = finalBlueprint(base);
     const keys = [...this.#final.dynamicKeys, ...present.flatMap(({ facts }) => facts?.manifest?.dynamicKeys ?? [])];
     const dynamicKeys = [...new Map(keys.map((path) => [JSON.stringify(path), path])).values()];
     this.#interim = { ...this.#final, hosts: transition.hosts, dynamicKeys };
@@ -423,11 +423,7 @@ class Planner {
   }
 
   #finish(isComplete = true): Plan {
-    const { spec, withoutGate = [] } = this.#final;
-    if (spec.proxy.hasGate && withoutGate.length > 0)
-      this.#notes.push(
-        `The Kornak package on ${withoutGate.join(', ')} has no ${UNITS.gate}. Upgrade it, and apply the file again.`,
-      );
+    const { spec } = this.#final;
     this.#notes.push(...connectionNotes(this.#final, this.#input.observation.cluster));
     this.#notes.push(...applicationNotes(stepsOf(this.#stages)));
     this.#notes.push(...siteNotes(this.#interim, this.#input.observation.cluster?.config));

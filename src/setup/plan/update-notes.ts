@@ -1,13 +1,8 @@
 // What a plan says about the updates and reboots that happen without an operator.
 import { ownVersion } from '../../client/own-version.ts';
-import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
-import { type ObservedHost, packageVersion } from '../observe/facts.ts';
-import { newerKornak, upstreamVersion } from '../observe/versions.ts';
-import { KORNAK_PACKAGE } from '../render/host-setup.ts';
-
-/** The first release that can run a window. */
-const SINCE = '0.6';
+import type { ObservedHost } from '../observe/facts.ts';
+import { newerKornak } from '../observe/versions.ts';
 
 export function* updateNotes(hosts: readonly ObservedHost[], spec: ClusterSpec): Generator<string> {
   const rebooting = hosts.flatMap(({ name, facts }) => (facts.rebootsUnattended === true ? name : [])).join(', ');
@@ -25,11 +20,6 @@ function* windowNotes(hosts: readonly ObservedHost[], all: readonly Host[]): Gen
   if (agentless !== '')
     yield `The maintenance window skips ${agentless}, where no agent runs. Use "kornakctl setup update --all" for that.`;
   const nodes = hostsWith('database', hosts);
-  const older = names(
-    nodes.filter(({ facts }) => !isAtLeast(upstreamVersion(packageVersion(facts, KORNAK_PACKAGE) ?? SINCE), SINCE)),
-  );
-  if (older !== '')
-    yield `The maintenance window updates no node until Kornak on ${older} is ${SINCE} or newer. Run "kornakctl setup update" once.`;
   const only = names(nodes.filter(({ roles }) => roles.some((role) => hostsWith(role, all).length === 1)));
   if (only !== '')
     yield `The maintenance window skips ${only} whenever it must reboot, because no other host can take its place. Use "kornakctl setup update --all --allow-downtime" then.`;

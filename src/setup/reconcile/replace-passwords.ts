@@ -96,7 +96,7 @@ export async function checkAgents({ observation }: Prepared, { shellFor }: Obser
   const check = async (host: Prepared['observation']['hosts'][number]): Promise<void> => {
     const result = await tryCall({ host, shellFor }, CHECK_API_PASSWORDS, { sent: apiPasswordsOn([host])?.sent ?? '' });
     const fault = result.kind === 'answered' ? result.value : result.why;
-    const remedy = 'update an older Kornak with "kornakctl setup update", or else reload that agent and read its log';
+    const remedy = 'reload that agent and read its log';
     if (fault !== undefined)
       throw new Refusal(SECRETS_ERRORS.cannotReplace({ reason: `on ${host.name}, ${fault}`, remedy }));
   };

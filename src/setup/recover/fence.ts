@@ -30,7 +30,7 @@ export function markerKey({ id }: Pick<RecoveryRecord, 'id'>): string {
 const deleteRule = ({ address }: Host): string =>
   shellCommand('ip', isIPv6(address) ? '-6' : '-4', 'rule', 'del', 'priority', String(RULE_PRIORITY), 'to', address);
 
-/** In the format of `etcdctl txn`. Agents obey this request from version 0.2.0, the first that had setup. */
+/** In the format of `etcdctl txn`. Agents of every release that had setup obey this request. */
 function stopTransaction(record: RecoveryRecord): readonly string[] {
   const run = { id: record.id, kind: DISASTER_RECOVERY, member: 'a surviving host', phase: 'stopping' } as const;
   const request = [keysBelow(record.prefix).restore, encodeRestore({ run, restored: undefined })];

@@ -27,15 +27,13 @@ export interface Blueprint {
   readonly fileRecords?: ReadonlyMap<string, string | undefined>;
   /** PgBouncer's auth_query. Without it, the query works with the lookup function of every release. */
   readonly authQuery?: string | undefined;
-  /** The names of the hosts whose Kornak package is too old to have the gate. */
-  readonly withoutGate?: readonly string[];
 }
 
 /** The part of a blueprint that is the same during all stages of a plan. */
-export type BlueprintBase = Omit<Blueprint, 'hosts' | 'etcdHosts' | 'dynamicKeys' | 'withoutGate'>;
+export type BlueprintBase = Omit<Blueprint, 'hosts' | 'etcdHosts' | 'dynamicKeys'>;
 
-export function runsGate({ name, roles }: Host, { spec, withoutGate = [] }: Blueprint): boolean {
-  return roles.includes('proxy') && spec.proxy.hasGate && !withoutGate.includes(name);
+export function runsGate({ roles }: Host, { spec }: Blueprint): boolean {
+  return roles.includes('proxy') && spec.proxy.hasGate;
 }
 
 /** The default data directory keeps the number of the version that created it, which the `recorded` path has. */

@@ -17,7 +17,7 @@ export const PATHS = {
   /** Exists on hosts that `--from-backup` has set up. */
   rebuild: `${CONFIG_DIR}/rebuild.json`,
   clusterFile: `${CONFIG_DIR}/${APPLIED_FILE_NAME}`,
-  /** Who applied `clusterFile`. Absent if a release before 0.8.0 did. */
+  /** Who applied `clusterFile`. It may be absent. */
   fileRecord: `${CONFIG_DIR}/applied-by.json`,
   secretsHistory: `${CONFIG_DIR}/secrets-history.json`,
   secretsRevisions: `${CONFIG_DIR}/applied-secrets.json`,

@@ -87,8 +87,7 @@ function gainsFromTls12({ name }: Host, { spec, versions }: Blueprint): boolean 
 
 export function pgbouncerFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
   const { spec, secrets } = blueprint;
-  const versions = blueprint.versions?.get(host.name);
-  const version = versions?.get('pgbouncer');
+  const version = blueprint.versions?.get(host.name)?.get('pgbouncer');
   const perUser = userLimit(blueprint, version);
   const config = pgbouncerConfig({
     scope: spec.name,
@@ -108,8 +107,8 @@ export function pgbouncerFiles(host: Host, blueprint: Blueprint): readonly Manag
       auth_hba_file: PATHS.pgbouncerHba,
       // A burst of logins would fill the default queue of 128, and a full queue fails the health URL.
       listen_backlog: 4096,
-      // The router counts the refused logins in this file. An earlier router would not keep it small.
-      ...(isAtLeast(versions?.get('kornak') ?? '0.10', '0.10') && { logfile: SETUP_POOL_LOG }),
+      // The router counts the refused logins in this file.
+      logfile: SETUP_POOL_LOG,
       ...(perUser !== undefined && { max_user_connections: perUser }),
       ...spec.proxy.pgbouncer,
     },
@@ -145,14 +144,9 @@ export function pgbouncerFiles(host: Host, blueprint: Blueprint): readonly Manag
   ];
 }
 
-export function gateFiles(
-  host: Host,
-  { spec: { proxy, pauseToleranceMs = 0 }, versions }: Blueprint,
-): readonly ManagedFile[] {
+export function gateFiles(host: Host, { spec: { proxy, pauseToleranceMs = 0 } }: Blueprint): readonly ManagedFile[] {
   const ports = `--write-port ${proxy.writePort} --read-port ${proxy.readPort} --pool-port ${proxy.poolPort}`;
-  // An earlier gate would refuse to start with the option.
-  const hasOption = isAtLeast(versions?.get(host.name)?.get('kornak') ?? '0.6', '0.6');
-  const tolerance = hasOption && pauseToleranceMs > 0 ? ` --pause-tolerance ${pauseToleranceMs / 1000}` : '';
+  const tolerance = pauseToleranceMs > 0 ? ` --pause-tolerance ${pauseToleranceMs / 1000}` : '';
   const options = `--socket ${STATUS_SOCKET} ${ports} --pause-file ${PATHS.pauseRecord}${tolerance}`;
   const table = 'kornak_pgbouncer_stop';
   const onStop = [

@@ -110,7 +110,9 @@ async function awaitReplacement(runner: StepRunner, check: HostCheck, read: Read
     if (!mayInstall || !isReplaceable(host.name, health)) return undefined;
     const limitMs = Math.min(2 * configOf(health).loopWaitMs + LEAVE_MS, READY_MS / 2);
     if (performance.now() - startMs < limitMs) return 'it is still in /sync';
-    context.warn(`${host.name} stays a synchronous standby during its update; its agent may be older than 0.7.0`);
+    context.warn(
+      `${host.name} stays a synchronous standby during its update, because the leader has not replaced it in time`,
+    );
     return undefined;
   });
   return mayInstall;

@@ -4,7 +4,7 @@ import { factsOf } from '../../../src/client/planned-work/facts.ts';
 import { whyUnprotected } from '../../../src/client/planned-work/verdict.ts';
 import type { ClusterSpec, Host } from '../../../src/setup/cluster-file/cluster-spec.ts';
 import { isolationScript } from '../../../src/setup/drill/fault-scripts.ts';
-import { chooseTarget, selectFaults, type Survey, switchbackFlags } from '../../../src/setup/drill/faults.ts';
+import { chooseTarget, selectFaults, type Survey } from '../../../src/setup/drill/faults.ts';
 import { measure, type Recording } from '../../../src/setup/drill/measure.ts';
 import { resultDocument, resultLines } from '../../../src/setup/drill/report.ts';
 import type { Row } from '../../../src/setup/drill/trial.ts';
@@ -15,7 +15,7 @@ import { healthOf } from './health.ts';
 
 const SPEC = specOf([1, 2, 3], 'proxy: {virtual_ip: 10.0.0.100}');
 const TWO = specOf([1, 2], 'etcd: {hosts: {n1: 10.0.0.1, n2: 10.0.0.2, witness: 10.0.0.9}}');
-const [N1, N2, N3] = SPEC.hosts as [Host, Host, Host];
+const [N1] = SPEC.hosts as [Host];
 const ALL = selectFaults(undefined);
 
 /** n1 is the primary. In synchronous mode, n2 is its standby. */
@@ -64,13 +64,6 @@ describe('the choice of faults', () => {
     ['n1', 'n2'],
   ])('with the virtual IP on %s, cuts off the standby %s', (virtualIpHolder, name) => {
     expect(chooseTarget('standby-network', { ...surveyOf(SPEC), virtualIpHolder }, false).host.name).toBe(name);
-  });
-
-  it('names the first primary in a switchover only where that is accepted', () => {
-    expect(switchbackFlags(N2, surveyOf(SPEC))).toEqual(['--candidate', 'n2']);
-    expect(switchbackFlags(N3, surveyOf(SPEC, {}))).toEqual(['--candidate', 'n3']);
-    expect(switchbackFlags(N3, surveyOf(SPEC))).toEqual([]);
-    expect(switchbackFlags({ ...N3, site: 'east' }, surveyOf(SPEC))).toEqual(['--site', 'east']);
   });
 
   it('blocks the instance of VRRP that setup configures', () => {

@@ -23,12 +23,6 @@ describe('the gate in a plan', () => {
     ]);
   });
 
-  it('is left out, with a note, where the package is too old', () => {
-    const plan = planFor(WITH, withGateUnit('UnitFileState='));
-    expect(titlesOf(plan, /write|service/)).toEqual([]);
-    expect(plan.notes).toEqual([expect.stringContaining('n1')]);
-  });
-
   it('is stopped first when it is turned off', () => {
     expect(titlesOf(planFor(WITHOUT, running(WITH, WITHOUT)))[0]).toBe('n1: stop and disable kornak-gate.service');
   });

@@ -6,7 +6,7 @@ import { makePlan } from '../../../src/setup/plan/make-plan.ts';
 import { stepsOf } from '../../../src/setup/plan/step.ts';
 import { hostSetup } from '../../../src/setup/render/host-setup.ts';
 import { PATHS } from '../../../src/setup/render/layout.ts';
-import { blueprintOf, running, specOf, withFacts } from './fixtures.ts';
+import { blueprintOf, running, specOf } from './fixtures.ts';
 
 const SPEC = specOf([1, 2, 3]);
 
@@ -38,12 +38,6 @@ describe("PgBouncer's old lookup function", () => {
 
   test('does not hold up the replacement of secrets', () => {
     expect(stepsFor(AUTH_QUERY, undefined, true)).toEqual([]);
-  });
-
-  test('stays in use while a node has an older release', () => {
-    const older = (seen: Observation) =>
-      withFacts(seen, 'n2', { packages: new Map([...(seen.hosts[1]?.facts.packages ?? []), ['kornak', '0.7.0']]) });
-    expect(stepsFor(OLD_AUTH_QUERY, older)).toEqual(['poolerAccess']);
   });
 
   test('stays in use while the primary does not answer', () => {

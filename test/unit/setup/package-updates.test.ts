@@ -42,22 +42,17 @@ it.each([
   expect(programVersions({ name: '', address: '', roles: [], facts }, undefined).get('pgbouncer')).toBe(used);
 });
 
-it('names the protections that an earlier release lacks, and its package', () => {
+it('names the protections that the files of an earlier release lack', () => {
   const spec = specOf([1]);
   const files = new Map([...(running(spec).hosts[0]?.facts.files ?? [])].filter(([path]) => path === PATHS.manifest));
-  const plan = planFor(spec, withFacts(running(spec), 'n1', { files, packages: new Map([['kornak', '0.5.0']]) }));
+  const plan = planFor(spec, withFacts(running(spec), 'n1', { files }));
   expect(stepsOf(plan.stages).flatMap(protectionsAddedBy).join()).toMatch(
     /unattended.*reboots.*checksum.*locks.*TCP.*logins/,
   );
-  expect(plan.notes.join()).toContain('Kornak on n1 is older');
 });
 
-it.each([
-  ['0.5.0', false],
-  ['0.6.0', true],
-])('passes the pause tolerance to the gate of Kornak %s: %s', (version, isPassed) => {
+it('passes the pause tolerance to the gate', () => {
   const spec = specOf([1], 'pause_tolerance: 5s');
-  const blueprint = { ...blueprintOf(spec), versions: new Map([['n1', new Map([['kornak', version]])]]) };
-  const files = spec.hosts.flatMap((host) => gateFiles(host, blueprint));
-  expect(files.some(({ content }) => content.includes('--pause-tolerance'))).toBe(isPassed);
+  const files = spec.hosts.flatMap((host) => gateFiles(host, blueprintOf(spec)));
+  expect(files.map(({ content }) => content).join()).toContain('--pause-tolerance 5');
 });

@@ -79,7 +79,7 @@ describe('the verdict', () => {
 
   it.each<[string, Partial<Health>, readonly string[]]>([
     ['a damaged standby', damaged('n2'), ['n3']],
-    ['damage on older agents', found('checksum_failure', 'n2', 'n3'), []],
+    ['damage that only doctor reports', found('checksum_failure', 'n2', 'n3'), []],
     ['damage everywhere', damaged('n1', 'n2', 'n3'), ['n2', 'n3']],
     ['a synchronous standby outside the file', withinSpec({ ...SPEC, hosts: [N1, N3] }, HEALTHY), ['n3']],
     ['one good copy', found('checksum_failure', 'n1', 'n2'), ['n3']],
