@@ -7,18 +7,11 @@ import { planUser } from '../../features/admin/roles/plan-user.ts';
 import { SCHEDULER_ACCESS_SQL } from '../../features/admin/roles/scheduler-access.ts';
 import type { SqlStep } from '../../features/admin/roles/steps.ts';
 import { AUTH_FUNCTION_SQL, authRoleSql, DATABASES_SQL } from '../../features/routing/pgbouncer/auth-sql.ts';
-import {
-  DROP_OLD_LOOKUP_SQL,
-  OLD_LOOKUP_CALLERS_SQL,
-  OLD_LOOKUP_DATABASES_SQL,
-} from '../../features/routing/pgbouncer/old-lookup-sql.ts';
 import { scramVerifier } from '../../postgres/access/sql/password-verifier.ts';
-import { deadlineIn, poll } from '../../system/deadline.ts';
-import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { hostsWith, type UserSpec } from '../cluster-file/cluster-spec.ts';
 import { userPasswordName } from '../credentials/complete-secrets.ts';
 import { kornakctl, QUERY_PRIMARY } from '../observe/live-cluster.ts';
-import { column, primarySql, type Servers, serversOf } from '../observe/node-access.ts';
+import { primarySql, type Servers, serversOf } from '../observe/node-access.ts';
 import type { RoleChange } from '../plan/role-options.ts';
 import { defineCall } from '../remote/call.ts';
 import { secretLine } from '../render/secrets.ts';
@@ -26,8 +19,6 @@ import type { StepRunner } from './step-runner.ts';
 
 /** Creating a large extension takes a while. */
 const STEP_MS = 100_000;
-/** Setup's PgBouncers close an idle connection after 5 s. */
-const OLD_CALLERS_MS = 15_000;
 
 export const READ_ROLES = defineCall({
   name: 'read the roles',
@@ -50,25 +41,10 @@ export const CHANGE_ACCESS = defineCall({
   },
 });
 
-/** Empty as soon as no open connection has the old lookup as its last query. */
-export const AWAIT_OLD_CALLERS = defineCall({
-  name: 'wait until no PgBouncer uses the old lookup',
-  async run(servers: Servers): Promise<readonly string[]> {
-    const sql = await primarySql(servers);
-    let callers: readonly string[] = [];
-    const isUnused = async (): Promise<true | undefined> => {
-      callers = await column(sql, OLD_LOOKUP_CALLERS_SQL);
-      return callers.length === 0 || undefined;
-    };
-    await poll(isUnused, 500, deadlineIn(PROCESS_CLOCK, OLD_CALLERS_MS));
-    return callers;
-  },
-});
-
 export async function createDatabase(runner: StepRunner, name: string): Promise<void> {
   const locale = runner.context.spec.locales.find(({ database }) => database === name)?.locale;
   const users = runner.context.spec.users.filter(({ database }) => database === name);
-  await change(runner, await runner.call(PLAN_DATABASE, { ...serversOf(runner.context), name, locale, users }));
+  await changeAccess(runner, await runner.call(PLAN_DATABASE, { ...serversOf(runner.context), name, locale, users }));
 }
 
 export async function createUser(runner: StepRunner, { name, database, access }: UserSpec): Promise<void> {
@@ -83,11 +59,11 @@ export async function createUser(runner: StepRunner, { name, database, access }:
     ...(stated?.canCreateRole === undefined ? [] : ['CREATEROLE']),
   ];
   const steps = planUser({ name, verifier, grant: { database, access }, tolerated }, catalog);
-  await change(runner, steps);
+  await changeAccess(runner, steps);
 }
 
 export async function alterUser(runner: StepRunner, name: string, changes: readonly RoleChange[]): Promise<void> {
-  await change(runner, [{ statements: changes.map(({ clause }) => `ALTER ROLE ${identifier(name)} ${clause}`) }]);
+  await changeAccess(runner, [{ statements: changes.map(({ clause }) => `ALTER ROLE ${identifier(name)} ${clause}`) }]);
   if (hostsWith('proxy', runner.context.spec.hosts).length === 0) return;
   // A pooled server connection keeps the settings that it started with.
   const { isOk, why } = await runner.try(kornakctl('pgbouncer', 'reconnect'));
@@ -104,43 +80,24 @@ export async function createExtension(runner: StepRunner, name: string, database
     'SET LOCAL search_path = public',
     `CREATE EXTENSION IF NOT EXISTS ${identifier(name)} CASCADE`,
   ];
-  await change(runner, [{ database, statements }]);
+  await changeAccess(runner, [{ database, statements }]);
 }
 
 export function grantSchedulerAccess(runner: StepRunner, database: string): Promise<void> {
-  return change(runner, [{ database, statements: [SCHEDULER_ACCESS_SQL] }]);
+  return changeAccess(runner, [{ database, statements: [SCHEDULER_ACCESS_SQL] }]);
 }
 
 /** The next plan looks for the function in the database postgres, so that one gets it last. */
 export async function grantPoolerAccess(runner: StepRunner): Promise<void> {
   const names = await runner.call(QUERY_PRIMARY, { ...serversOf(runner.context), query: DATABASES_SQL });
   const databases = [...names.filter((name) => name !== 'postgres'), 'postgres'];
-  await change(runner, [
+  await changeAccess(runner, [
     { statements: [authRoleSql(secretLine(runner.context.secrets, 'pgbouncer.password'))] },
     ...databases.map((database) => ({ database, statements: [AUTH_FUNCTION_SQL] })),
   ]);
 }
 
-/** The databases postgres and template1 lose it first, so that no new database gets it meanwhile. */
-export async function dropOldLookup(runner: StepRunner): Promise<void> {
-  const servers = serversOf(runner.context);
-  const callers = await runner.call(AWAIT_OLD_CALLERS, servers);
-  if (callers.length > 0) {
-    runner.context.warn(
-      `the schema kornak_pgbouncer stays, because a PgBouncer still uses it, connecting from ${callers.join(', ')}. ` +
-        'If that is one of your own, give it the auth_query of the nodes. Then apply the file again',
-    );
-    return;
-  }
-  const query = `${OLD_LOOKUP_DATABASES_SQL} ORDER BY datname NOT IN ('postgres', 'template1'), 1`;
-  const databases = await runner.call(QUERY_PRIMARY, { ...servers, query });
-  await change(
-    runner,
-    databases.map((database) => ({ database, statements: [DROP_OLD_LOOKUP_SQL] })),
-  );
-}
-
-function change(runner: StepRunner, steps: readonly SqlStep[]): Promise<void> {
+export function changeAccess(runner: StepRunner, steps: readonly SqlStep[]): Promise<void> {
   // The plan could not show these if the cluster had no primary then.
   for (const { warnings = [] } of steps) warnings.forEach((text) => runner.context.warn(text));
   return runner.call(CHANGE_ACCESS, { ...serversOf(runner.context), steps });

@@ -26,7 +26,6 @@ import {
   createDatabase,
   createExtension,
   createUser,
-  dropOldLookup,
   grantPoolerAccess,
   grantSchedulerAccess,
 } from './access-actions.ts';
@@ -34,6 +33,7 @@ import { holdAt } from './alert-holds.ts';
 import { checkRepositoriesAreEmpty, checkRepository } from './check-repository.ts';
 import * as cluster from './cluster-actions.ts';
 import { deleteMemberKey, joinEtcd, leaveEtcd, restartEtcd, waitEtcd } from './etcd-actions.ts';
+import { dropOldLookup } from './old-lookup.ts';
 import type { SetupOperation } from './recorded.ts';
 import { reloadService } from './reload.ts';
 import { type ApplyContext, type Executors, StepRunner } from './step-runner.ts';

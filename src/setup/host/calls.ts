@@ -8,10 +8,11 @@ import {
   STOP_OLD_AGENT,
 } from '../adopt/hand-over.ts';
 import { AWAIT_ARCHIVING, CREATE_ROLES, QUERY_SERVER, SWITCH_AND_RETURN } from '../adopt/old-server.ts';
-import { AWAIT_OLD_CALLERS, CHANGE_ACCESS, PLAN_DATABASE, READ_ROLES } from '../apply/access-actions.ts';
+import { CHANGE_ACCESS, PLAN_DATABASE, READ_ROLES } from '../apply/access-actions.ts';
 import { FIND_STANZAS, TEST_REPOSITORY } from '../apply/check-repository.ts';
 import { DROP_SLOTS, READ_OWN_MEMBER } from '../apply/cluster-actions.ts';
 import { CANCEL_TURN, READ_TURN, RELEASE_TURN } from '../apply/end-turn.ts';
+import { AWAIT_OLD_CALLERS } from '../apply/old-lookup.ts';
 import { CHECK_API_PASSWORDS, SET_PASSWORDS } from '../apply/password-actions.ts';
 import { SWITCH_POOLER } from '../apply/pooler-password.ts';
 import { BEGIN_RECORD, UPDATE_RECORD } from '../apply/recorded.ts';

@@ -3,7 +3,7 @@ import { AUTH_QUERY } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { hostsWith } from '../cluster-file/cluster-spec.ts';
 import { type Observation, ownSystemId } from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
-import { installedAuthQuery } from '../render/proxy-files.ts';
+import { installedAuthQuery } from '../render/installed-pool.ts';
 import type { Plan, Stage } from './step.ts';
 
 interface Input {

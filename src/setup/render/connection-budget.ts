@@ -1,13 +1,10 @@
 // The connection limits of PgBouncer and HAProxy. Each proxy host can carry all clients, as it must with a virtual IP.
 import { HAPROXY_DEFAULTS } from '../../features/routing/haproxy/config.ts';
-import {
-  allowsEntry,
-  limitsUsersAcrossDatabases,
-  PGBOUNCER_DEFAULTS,
-} from '../../features/routing/pgbouncer/config.ts';
+import { limitsUsersAcrossDatabases, PGBOUNCER_DEFAULTS } from '../../features/routing/pgbouncer/config.ts';
 import { CLIENTS_MAX, type ClusterSpec } from '../cluster-file/cluster-spec.ts';
 import type { Blueprint } from './blueprint.ts';
 import { plannedConnections } from './dynamic-config.ts';
+import { installedUserLimit } from './installed-pool.ts';
 
 /** For PgBouncer's own connections through HAProxy, and for monitoring. */
 const SPARE_MIN = 1_000;
@@ -33,16 +30,11 @@ export function haproxyConnections(spec: ClusterSpec): number {
   return Math.max(HAPROXY_DEFAULTS.maxConnections, clients + spareConnections(spec));
 }
 
-/** The entries that 0.6.0 installed. They stay, because a reload disconnects the clients of an entry that has been removed. */
-export function pooledDatabases({ installedPool = '' }: Blueprint): readonly string[] {
-  return (installedPool.match(/^\S+(?= = host=)/gm) ?? []).filter(allowsEntry);
-}
-
 /** The default of max_user_connections. An installed or adopted cluster gets no new or lower limit. */
 export function userLimit({ spec, installedPool }: Blueprint, version: string | undefined): number | undefined {
   if (!limitsUsersAcrossDatabases(version) || spec.adopt !== undefined) return undefined;
   const wanted = Math.max(poolSize(spec), Math.floor(USER_SHARE * plannedConnections(spec)));
   if (installedPool === undefined) return wanted;
-  const installed = Number(/^max_user_connections = (\d+)$/m.exec(installedPool)?.[1]);
+  const installed = installedUserLimit({ installedPool });
   return installed > 0 ? Math.max(installed, wanted) : undefined;
 }

@@ -3,15 +3,14 @@ import { SETUP_POOL_LOG } from '../../features/history/record/pool-refusals.ts';
 import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { refusalRules } from '../../features/routing/gate/rules.ts';
 import { haproxyConfig } from '../../features/routing/haproxy/config.ts';
-import { AUTH_QUERY } from '../../features/routing/pgbouncer/auth-sql.ts';
-import { OLD_AUTH_QUERY } from '../../features/routing/pgbouncer/old-lookup-sql.ts';
 import { checkSource } from '../../features/routing/haproxy/health.ts';
 import { authFileLine, pgbouncerConfig } from '../../features/routing/pgbouncer/config.ts';
 import { shellFile } from '../../system/shell-file.ts';
 import { type Host, hostsWith, PORTS, type ProxySpec } from '../cluster-file/cluster-spec.ts';
 import { secretLine } from './secrets.ts';
 import { type Blueprint, clientNetworks, runsGate } from './blueprint.ts';
-import { haproxyConnections, pooledDatabases, userLimit } from './connection-budget.ts';
+import { haproxyConnections, userLimit } from './connection-budget.ts';
+import { installedAuthQuery, pooledDatabases } from './installed-pool.ts';
 import { PATHS, TLS_DIR, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, privateFile, publicFile } from './managed-file.ts';
 import { poolFilterFiles } from './pool-filter.ts';
@@ -175,9 +174,4 @@ function drainScript({ address }: Host, { writePort, readPort, poolPort, loadBal
     ALL_PORTS: [writePort, readPort, poolPort].join(', '),
     WAIT_S: loadBalancer === undefined ? DRAIN_S.localProxy : DRAIN_S.loadBalancer,
   });
-}
-
-/** A plan that does not change the lookup function keeps the query that is known to work. */
-export function installedAuthQuery({ installedPool = '' }: Pick<Blueprint, 'installedPool'>): string | undefined {
-  return [AUTH_QUERY, OLD_AUTH_QUERY].find((query) => installedPool.includes(`\nauth_query = ${query}\n`));
 }
