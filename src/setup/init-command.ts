@@ -14,6 +14,7 @@ import { generatePassword } from '../postgres/access/sql/password-verifier.ts';
 import { Refusal } from '../system/refusal.ts';
 import { shellQuote } from '../system/shell-quote.ts';
 import { withSecrets } from './cluster-file/feature-sections.ts';
+import { InvalidClusterFile } from './cluster-file/invalid-file.ts';
 import { decodeClusterFile, decodeClusterMap } from './cluster-file/read-cluster-file.ts';
 import { lifecycleNotes } from './cluster-file/repositories.ts';
 import { commentedFile } from './cluster-file/sample-file.ts';
@@ -99,10 +100,10 @@ async function untilValid<T>(questions: () => Promise<T>, canRepeat: boolean, te
 
 /** Throws the error again unless an answer caused it. */
 function mistakeIn(error: unknown): string {
-  if (error instanceof InvalidValue) return error.message;
-  if (!(error instanceof Refusal)) throw error;
-  // The first of several lines names a file that does not exist yet.
-  return error.problem.message.replace(/^.*\n +/, '');
+  // Its own message names a file that does not exist yet.
+  if (error instanceof InvalidClusterFile) return error.mistakes.join('\n  ');
+  if (error instanceof InvalidValue || error instanceof Refusal) return error.message;
+  throw error;
 }
 
 /** Throws unless the file is still valid with the answer. */

@@ -31,6 +31,7 @@ import { SERVICES } from '../remote/services.ts';
 import { printText } from '../remote/shell.ts';
 import { binDir, UNITS } from '../render/layout.ts';
 import { stopScript } from './host-actions.ts';
+import { reportedError } from './step-failure.ts';
 import { type NotYet, type StepRunner, unprepared } from './step-runner.ts';
 
 interface SwitchoverOptions extends Pick<Recheck, 'acceptedLosses'> {
@@ -147,7 +148,7 @@ export function switchover(
         isRepair ? unprepared(command) : prelude + command,
         PREPARATION_MS + LEADER_CHANGE_MS,
       );
-      if (CALLED_OFF.some(({ code }) => why.includes(code))) await runner.fail(why);
+      if (CALLED_OFF.some(({ code }) => code === reportedError(why)?.code)) await runner.fail(why);
       last = { why, atMs: performance.now() };
       // The attempt's own time does not count against the wait.
       return { why, progress: keyOf(candidate) };

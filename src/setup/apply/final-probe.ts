@@ -9,6 +9,7 @@ import type { Host } from '../cluster-file/cluster-spec.ts';
 import { kornakctl } from '../observe/live-cluster.ts';
 import { accessProblem } from '../observe/observe.ts';
 import type { ShellFor } from '../remote/connections.ts';
+import { reportedError } from './step-failure.ts';
 
 const PROBE_MS = 90_000;
 
@@ -26,7 +27,7 @@ export async function runFinalProbe(
   if (run === undefined) {
     const why = result.stderr.trim();
     terminal.talk(`Warning: no endpoint was tried, because "kornakctl probe" failed on ${node.name}:\n${why}`);
-    return !why.includes(PROBE_ERRORS.repairFailed.code);
+    return reportedError(why)?.code !== PROBE_ERRORS.repairFailed.code;
   }
   for (const line of runLines(run)) terminal.out(line);
   // A new balancer can take minutes to accept its targets. If it has worked before, doctor reports it as critical.

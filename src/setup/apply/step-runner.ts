@@ -17,6 +17,7 @@ import type { ShellFor } from '../remote/connections.ts';
 import { SERVICES } from '../remote/services.ts';
 import type { ShellResult } from '../remote/shell.ts';
 import type { Blueprint } from '../render/blueprint.ts';
+import { StepFailure } from './step-failure.ts';
 
 export type Executors<Kinds extends Action = Action> = {
   readonly [Kind in Kinds['kind']]: (runner: StepRunner, step: Step & { readonly kind: Kind }) => Promise<unknown>;
@@ -143,9 +144,9 @@ export class StepRunner {
 
   /** Adds the last log lines of `unit` to the error. */
   async fail(why: string, unit?: string): Promise<never> {
-    const log = unit === undefined ? '' : (await this.try(SERVICES.lastLog(unit))).stdout.trim();
-    const detail = log === '' ? why : `${why}\nThe log of ${unit} ends with:\n${log}`;
-    throw new KornakError(SETUP_ERRORS.stepFailed({ ...this.#names(), detail: detail.replaceAll('\n', '\n    ') }));
+    const lines = unit === undefined ? '' : (await this.try(SERVICES.lastLog(unit))).stdout.trim();
+    const log = lines === '' ? undefined : `The log of ${unit} ends with:\n${lines}`;
+    throw new StepFailure({ ...this.#names(), output: why, log });
   }
 
   outcomeOf(result: ShellResult): Outcome {

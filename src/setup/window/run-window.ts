@@ -12,6 +12,7 @@ import { KornakError } from '../../errors/kornak-error.ts';
 import { type NodeReport, openWindow, type WindowState } from '../../features/health/facts/window.ts';
 import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { StepFailure } from '../apply/step-failure.ts';
 import type { WindowSettings } from '../render/window-files.ts';
 import {
   decideRound,
@@ -257,13 +258,10 @@ class Cycle {
       await this.#node.publish(this.#state.report);
     } catch (error) {
       if (error instanceof UnchangedTurn) return this.#postpone(error, operation);
-      await this.#save(
-        { state: 'updating', reason: failureLine(reasonOf(error)) },
-        { turn: { phase: 'failed', starts: 0 } },
-      );
+      await this.#save({ state: 'updating', reason: failureLine(error) }, { turn: { phase: 'failed', starts: 0 } });
       if (!(error instanceof KornakError)) throw error;
       node.log(error.message);
-      throw new KornakError({ ...error.problem, message: failureLine(error.problem.message) });
+      throw new KornakError({ ...error.problem, message: failureLine(error) });
     }
   }
 
@@ -314,7 +312,7 @@ function isSameJson(a: object, b: object): boolean {
 }
 
 /** Names the package that dpkg blames, or else keeps the first line. The rest quotes the host's logs, which do not belong in etcd. */
-function failureLine(text: string): string {
-  const blamed = /dpkg: error processing (?:package|archive) (\S+)/.exec(text)?.[1];
-  return blamed === undefined ? text.split('\n', 1).join('') : `dpkg could not install ${blamed}`;
+function failureLine(error: unknown): string {
+  const blamed = error instanceof StepFailure ? error.blamedPackage : undefined;
+  return blamed === undefined ? reasonOf(error).split('\n', 1).join('') : `dpkg could not install ${blamed}`;
 }

@@ -5,6 +5,7 @@ import { KornakError } from '../../errors/kornak-error.ts';
 import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { readIfPresent } from '../../system/write-file.ts';
+import { StepFailure } from '../apply/step-failure.ts';
 import type { Action } from '../plan/step.ts';
 
 /** The turn has installed nothing, and PostgreSQL has kept running. */
@@ -44,17 +45,15 @@ export async function runNewTurn(steps: readonly Action[], { name, dataDir, exec
   } catch (error) {
     if (before === undefined || (await readServer()) !== before) throw error;
     await unmark();
-    throw new UnchangedTurn(name, causeOf(reasonOf(error)), isCancellation(error));
+    const { code, message } = causeOf(error);
+    throw new UnchangedTurn(name, message, code === HOST_ERRORS.taskCancelled.code);
   }
   await execute(steps.filter((step) => !opening.includes(step)));
 }
 
-/** A failed switchover quotes kornakctl's last lines, in which progress comes before the error. */
-function causeOf(text: string): string {
-  return /error KN\d+: (.+)/.exec(text)?.[1] ?? text.split('\n', 1).join('');
-}
-
-function isCancellation(error: unknown): boolean {
-  const { code } = HOST_ERRORS.taskCancelled;
-  return error instanceof KornakError && (error.problem.code === code || error.message.includes(code));
+/** For a failed switchover, this is kornakctl's own error. */
+function causeOf(error: unknown): { readonly code: string | undefined; readonly message: string } {
+  if (error instanceof StepFailure && error.reported !== undefined) return error.reported;
+  const [message = ''] = reasonOf(error).split('\n', 1);
+  return { code: error instanceof KornakError ? error.problem.code : undefined, message };
 }

@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { RECHECK_VARIABLE } from '../../../src/client/operations/preparation-api.ts';
 import { UNHELD } from '../../../src/client/operations/unheld-clients.ts';
 import { CACHE_ERRORS } from '../../../src/errors/features/cache.ts';
+import { formatProblem } from '../../../src/errors/problem.ts';
 import { switchover } from '../../../src/setup/apply/cluster-actions.ts';
 import { StepRunner } from '../../../src/setup/apply/step-runner.ts';
 import type { MemberState } from '../../../src/setup/observe/facts.ts';
@@ -55,7 +56,7 @@ describe.concurrent("setup's switchover", () => {
   it.each([true, false])(
     'repeats the verdict, and tries no other candidate if that fails (update: %s)',
     async (isUpdating) => {
-      const options = { isUpdating, reason: CACHE_ERRORS.cannotSpare.code };
+      const options = { isUpdating, reason: formatProblem(CACHE_ERRORS.cannotSpare({ reason: 'n3 is down' })) };
       const { asked, scripts, error } = await attempt([['leader', 'quorum_standby', 'quorum_standby']], {}, options);
       expect(scripts[0]).toContain(`${RECHECK_VARIABLE}='{"expected":["n1","n2","n3"],"mayRepair":${!isUpdating}}'`);
       expect([asked, error]).toEqual([['n2'], expect.stringContaining(CACHE_ERRORS.cannotSpare.code)]);

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { CACHE_ERRORS } from '../../../src/errors/features/cache.ts';
 import { HOST_ERRORS } from '../../../src/errors/features/host.ts';
-import { SETUP_ERRORS } from '../../../src/errors/features/setup.ts';
 import { KornakError } from '../../../src/errors/kornak-error.ts';
 import { formatProblem } from '../../../src/errors/problem.ts';
+import { StepFailure } from '../../../src/setup/apply/step-failure.ts';
 import type { Action } from '../../../src/setup/plan/step.ts';
 import { runNewTurn, UnchangedTurn } from '../../../src/setup/window/unchanged-turn.ts';
 
@@ -31,8 +31,8 @@ async function failAt(index: number, { status = 'ready', problem = OVERTAKEN } =
     for (const step of steps) {
       if (step === STEPS[index]) {
         writeFileSync(join(dataDir, 'postmaster.pid'), `42\n${status}`);
-        const detail = `[10 s] warming the cache of n2\n${formatProblem(problem)}`;
-        throw new KornakError(SETUP_ERRORS.stepFailed({ host: 'n1', step: step.kind, detail }));
+        const output = `[10 s] warming the cache of n2\n${formatProblem(problem)}`;
+        throw new StepFailure({ host: 'n1', step: step.kind, output });
       }
       done.push(step.kind);
     }
@@ -69,6 +69,16 @@ it('no longer marks the member as updating when it gives the turn up', async () 
 it('recognizes a cancelled switchover', async () => {
   const { error } = await failAt(2, { problem: HOST_ERRORS.taskCancelled({ kind: 'switchover' }) });
   expect(error).toMatchObject({ isCancelled: true });
+});
+
+it('does not take a code that another error quotes for a cancellation', async () => {
+  const problem = CACHE_ERRORS.overtaken({ reason: `a backup ended with ${HOST_ERRORS.taskCancelled.code}` });
+  expect((await failAt(2, { problem })).error).toMatchObject({ isCancelled: false });
+});
+
+it("gives the cause of an error that has Patroni's form", async () => {
+  const { error } = await failAt(2, { problem: { ...OVERTAKEN, isPatroniText: true } });
+  expect(error).toMatchObject({ message: expect.stringContaining(OVERTAKEN.message) });
 });
 
 it.each([

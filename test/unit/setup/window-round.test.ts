@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { RunningOperation } from '../../../src/client/record/operation.ts';
 import { unfinishedTurn, updatingNode } from '../../../src/core/operations/host-update.ts';
 import type { NodeReport, WindowState } from '../../../src/features/health/facts/window.ts';
+import { StepFailure } from '../../../src/setup/apply/step-failure.ts';
 import { WINDOW_SETTINGS, windowFiles } from '../../../src/setup/render/window-files.ts';
 import type { FixedVersions } from '../../../src/setup/window/round.ts';
 import { type NoTurn, type Prepared, runWindow, type WindowNode } from '../../../src/setup/window/run-window.ts';
@@ -117,7 +118,12 @@ class World {
       if ((this.#busy ??= name) !== name) this.overlaps.push(name);
       await step('install', () => {
         if (machine.installed !== version) this.installs.push(`${name}=${version}`);
-        if (version === this.broken) throw new Error('Unpacking\ndpkg: error processing package libc6 (--configure):');
+        if (version === this.broken)
+          throw new StepFailure({
+            host: 'n3',
+            step: 'install',
+            output: 'Unpacking\ndpkg: error processing package libc6 (--configure):',
+          });
         Object.assign(machine, { installed: version, isRebootDue: true });
       });
       await this.closing(name);
