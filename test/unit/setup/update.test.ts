@@ -4,7 +4,8 @@ import type { ClusterSpec } from '../../../src/setup/cluster-file/cluster-spec.t
 import { UNITS } from '../../../src/setup/render/layout.ts';
 import { parseSoftware, type Software } from '../../../src/setup/update/observe.ts';
 import { allPrograms, compareVersions, type PackageState, selectPrograms } from '../../../src/setup/update/packages.ts';
-import { planUpdate, type UpdateInput, type UpdatePlan } from '../../../src/setup/update/plan.ts';
+import type { UpdateInput } from '../../../src/setup/update/input.ts';
+import { planUpdate, type UpdatePlan } from '../../../src/setup/update/plan.ts';
 import type { Health } from '../../../src/setup/update/host-verdict.ts';
 import { decode, refusalOf, running, specOf, titlesOf, withDown } from './fixtures.ts';
 import { healthOf } from './health.ts';
