@@ -12,6 +12,7 @@ import { withFirstLookup } from '../plan/lookup-change.ts';
 import { makePlan, type PlanInput } from '../plan/make-plan.ts';
 import { accountActions } from '../plan/postgres-account.ts';
 import { standbyNotes } from '../plan/standby-notes.ts';
+import { bridgeToFirstStandby } from '../plan/standby-steps.ts';
 import type { Action, Plan, Stage, Step } from '../plan/step.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { configPatch, initialConfig, statedPatch, withEssentials } from '../render/dynamic-config.ts';
@@ -274,7 +275,9 @@ class AdoptionPlanner {
     const wanted = initialConfig(this.#blueprint);
     const missing = DURABILITY.filter((path) => valueAt(before, path) === undefined);
     const patch = missing.reduce<JsonRecord>((map, path) => withValue(map, path, valueAt(wanted, path)), {});
-    return missing.length === 0 ? [] : on(this.#adoption.origin, { kind: 'editConfig', before, patch });
+    if (missing.length === 0) return [];
+    const bridge = bridgeToFirstStandby(before, patch, this.#input.observation.cluster?.members ?? []);
+    return on(this.#adoption.origin, ...bridge, { kind: 'editConfig', before, patch });
   }
 
   /** A running server may have lost a library or a directory since its start, and would not survive the restart. */

@@ -23,7 +23,7 @@ import {
   type MemberState,
 } from '../observe/facts.ts';
 import { kornakctl, QUERY_PRIMARY, READ_STATUS, readStatus } from '../observe/live-cluster.ts';
-import { column, primarySql, type Servers, serversOf } from '../observe/node-access.ts';
+import { column, nodeClient, primarySql, type Servers, serversOf } from '../observe/node-access.ts';
 import { clusterFacts, successorsAmong } from '../plan/node-removal.ts';
 import { defineCall } from '../remote/call.ts';
 import { runCommand } from '../remote/on-host.ts';
@@ -237,6 +237,28 @@ export async function continueAlone(runner: StepRunner): Promise<void> {
   const command = kornakctl('continue-alone', '--force');
   const { isOk, why } = await runner.try(`for _ in 1 2; do ${command} 2>&1 && exit; sleep 2; done; ${command}`);
   if (!isOk) runner.context.warn(`if commits wait for a standby, run "kornakctl continue-alone" on a node: ${why}`);
+}
+
+/** Returns why it must be repeated, if it must. The leader deletes the permission once it has a synchronous standby. */
+export const PERMIT_ALONE = defineCall({
+  name: 'let the primary commit alone',
+  changes: true,
+  async run(): Promise<string | undefined> {
+    const { dcs, cluster } = await nodeClient();
+    const { view } = await dcs.read(cluster);
+    if (view.leader === undefined) return 'the cluster has no leader';
+    if (view.sync.value.voters.length > 0) return undefined;
+    await dcs.permitAlone(cluster, view.leader, view);
+    await dcs.record(cluster, `setup: ${view.leader.name} may acknowledge commits alone until it has a standby`);
+    return undefined;
+  },
+});
+
+export function permitAlone(runner: StepRunner): Promise<void> {
+  return runner.until(HANDOVER_MS, async () => {
+    const result = await runner.tryCall(PERMIT_ALONE, {});
+    return result.kind === 'answered' ? result.value : result.why;
+  });
 }
 
 export async function rollingRestart(runner: StepRunner, parameters: readonly string[]): Promise<void> {

@@ -62,6 +62,7 @@ const EXECUTORS: Executors<CommonAction> = {
   repositoryDirectory: (runner, { path }) => runner.change(script('apply/directory.sh', 'repository', path)),
   checkRepository,
   continueAlone: cluster.continueAlone,
+  permitAlone: cluster.permitAlone,
   checkRepositoriesAreEmpty,
   files: (runner, { changes, pending }) => writeFiles(runner, changes, pending),
   start: (runner, { unit }) => runner.change(startScript(unit), undefined, unit),

@@ -10,7 +10,7 @@ import {
 import { AWAIT_ARCHIVING, CREATE_ROLES, QUERY_SERVER, SWITCH_AND_RETURN } from '../adopt/old-server.ts';
 import { CHANGE_ACCESS, PLAN_DATABASE, READ_ROLES } from '../apply/access-actions.ts';
 import { FIND_STANZAS, TEST_REPOSITORY } from '../apply/check-repository.ts';
-import { DROP_SLOTS, READ_OWN_MEMBER } from '../apply/cluster-actions.ts';
+import { DROP_SLOTS, PERMIT_ALONE, READ_OWN_MEMBER } from '../apply/cluster-actions.ts';
 import { CANCEL_TURN, READ_TURN, RELEASE_TURN } from '../apply/end-turn.ts';
 import { AWAIT_OLD_CALLERS } from '../apply/old-lookup.ts';
 import { CHECK_API_PASSWORDS, SET_PASSWORDS } from '../apply/password-actions.ts';
@@ -48,6 +48,7 @@ export const HOST_CALLS: readonly HostCall<never, unknown>[] = [
   SWITCH_POOLER,
   READ_OWN_MEMBER,
   DROP_SLOTS,
+  PERMIT_ALONE,
   BEGIN_RECORD,
   UPDATE_RECORD,
   READ_TURN,

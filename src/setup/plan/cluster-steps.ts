@@ -17,6 +17,7 @@ import {
 import type { Blueprint } from '../render/blueprint.ts';
 import { configPatch, parametersIn } from '../render/dynamic-config.ts';
 import { NEW_ROLE, roleChanges } from './role-options.ts';
+import { bridgeToFirstStandby } from './standby-steps.ts';
 import type { Action } from './step.ts';
 
 /** `contexts` says which parameters need a restart. */
@@ -31,6 +32,7 @@ export function settingsActions(
   const parameters = Object.keys(parametersIn(patch)).filter((name) => needsRestart(name.toLowerCase(), contexts));
   const isRestartDue = parameters.length > 0 || members.some(hasPendingRestart);
   return [
+    ...bridgeToFirstStandby(config, patch, members),
     ...(Object.keys(patch).length === 0 ? [] : [{ kind: 'editConfig', before: config, patch } as const]),
     ...(isRestartDue ? [{ kind: 'rollingRestart', parameters } as const] : []),
   ];

@@ -47,6 +47,7 @@ const TITLES: Titles = {
   checkRepositoriesAreEmpty: () =>
     'check that the repository has no backups, which a generated passphrase would not open',
   continueAlone: () => 'let the primary commit alone (commits have one copy until a standby streams)',
+  permitAlone: () => 'let the primary go on committing alone until a standby is synchronous',
   checkRepository: ({ isSecond }) => `test the ${isSecond ? 'second ' : ''}backup repository with a few small files`,
   files: ({ changes }) =>
     `${changes.every(({ after }) => after === undefined) ? 'delete' : 'write'} ${changes.length} ${changes.length === 1 ? 'file' : 'files'}`,

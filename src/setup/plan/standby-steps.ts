@@ -1,11 +1,19 @@
-// The stages that keep commits from waiting for a standby that a plan takes away.
+// The stages that keep commits from waiting for a standby that a plan takes away, or that is not there yet.
 import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { needsStandby } from '../../core/model/alone.ts';
 import { isNeverSync } from '../../core/model/sync-tags.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
+import { mergePatch } from '../../core/settings/merge-patch.ts';
 import type { Host } from '../cluster-file/cluster-spec.ts';
 import { valueAt, withValue } from '../cluster-file/setting-paths.ts';
-import { isServing, type LeavingHost, type Observation, ownSystemId } from '../observe/facts.ts';
+import {
+  isServing,
+  isSynchronousStandby,
+  type LeavingHost,
+  type MemberState,
+  type Observation,
+  ownSystemId,
+} from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
 import { configPatch } from '../render/dynamic-config.ts';
 import { REQUIRE_STANDBY } from '../render/possible-standbys.ts';
@@ -36,6 +44,21 @@ export function outlastClones({ cluster, hosts }: Observation, gone: readonly Ho
     hosts.find(({ name }) => isDue && name === left[0]?.name),
     { kind: 'continueAlone' },
   );
+}
+
+/**
+ * Precedes a `patch` that begins to require a standby. A new node may still be catching up then, and with `--local` it may not exist
+ * yet. The primary commits alone already, so the permission only lets it go on until a standby is synchronous.
+ */
+export function bridgeToFirstStandby(
+  before: JsonRecord,
+  patch: JsonRecord,
+  members: readonly MemberState[],
+): readonly Action[] {
+  const { config } = decodeDynamicConfig(mergePatch(before, patch).value);
+  const begins = needsStandby(config) && !needsStandby(decodeDynamicConfig(before).config);
+  const canPermit = !config.synchronousModeStrict && config.standbyCluster === undefined;
+  return begins && canPermit && !members.some(isSynchronousStandby) ? [{ kind: 'permitAlone' }] : [];
 }
 
 function stageOn(node: LeavingHost | undefined, action: Action): Stage {

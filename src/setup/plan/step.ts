@@ -60,6 +60,8 @@ export type CommonAction =
   /** Stops the agent and PostgreSQL, provided that another node is the primary. */
   | { readonly kind: 'leaveCluster' }
   | { readonly kind: 'continueAlone' }
+  /** Stores the same permission before the settings require a standby. */
+  | { readonly kind: 'permitAlone' }
   /** Runs on a node that stays. `slotsTtl` is the current member_slots_ttl. */
   | { readonly kind: 'dropSlots'; readonly names: readonly string[]; readonly slotsTtl: unknown }
   | { readonly kind: 'deleteMemberKey' | 'forgetProxy' | 'forgetMember'; readonly name: string }

@@ -170,6 +170,7 @@ describe('the plan of an adoption', () => {
     expect(steps.find(({ kind }) => kind === 'takeOver')).not.toHaveProperty('config.kornak.require_standby');
     const last = steps.slice(steps.findLastIndex(({ kind }) => kind === 'waitMember'));
     expect(last.flatMap((step) => (step.kind === 'editConfig' ? [step.patch] : []))).toEqual([patch]);
+    expect(last.some(({ kind }) => kind === 'permitAlone')).toBe(postgresql['require_standby'] !== false);
     expect(notes.join()).toContain('becomes synchronous once a standby streams');
   });
 

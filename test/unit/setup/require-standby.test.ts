@@ -96,6 +96,26 @@ describe('a running cluster', () => {
     expect(notesOf(plan)).toEqual([expect.stringContaining('continue-alone')]);
   });
 
+  test.each([
+    ['all hosts', 3],
+    ['the first host alone', 1],
+  ])('of one node goes on alone until a new node is synchronous, in a plan for %s', (_, count) => {
+    const seen = running(nodes(1), nodes(3));
+    const plan = planFor(nodes(3), { ...seen, hosts: seen.hosts.slice(0, count) });
+    expect(valuesSetBy(plan)).toEqual([true]);
+    expect(kindsOf(plan).join()).toContain('permitAlone,editConfig');
+  });
+
+  test('that has a synchronous standby gets no permission to go on alone', () => {
+    const { cluster, ...seen } = running(nodes(2), nodes(3));
+    const members = cluster?.members.map((each) =>
+      each.role === 'leader' ? each : { ...each, role: 'sync_standby' as const },
+    );
+    const plan = planFor(nodes(3), { ...seen, cluster: cluster && { ...cluster, members: members ?? [] } });
+    expect(valuesSetBy(plan)).toEqual([true]);
+    expect(kindsOf(plan)).not.toContain('permitAlone');
+  });
+
   test.each([2, 3])('of %i nodes needs no change and no note', (count) => {
     const plan = planFor(nodes(count), running(nodes(count)));
     expect([...plan.stages, ...notesOf(plan)]).toEqual([]);
