@@ -24,5 +24,7 @@ export interface Server extends Application {
   readonly modes: readonly Mode[];
   /** A query for one column of texts, which include the id of every request that was stored. */
   readonly storedIds: string;
+  /** It can exit when it loses a connection, so its users run it under a supervisor. */
+  readonly needsSupervisor?: boolean;
   start(deployment: Deployment, mode: Mode): Promise<Service>;
 }

@@ -1,6 +1,7 @@
-// A running application that serves HTTP on its machine's loopback interface. Nothing restarts it.
+// A running application that serves HTTP on its machine's loopback interface. Only `supervise` restarts it.
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Program } from '../../src/local/process/launch.ts';
 import { run } from '../../src/local/process/run.ts';
 import { until } from '../../src/local/wait.ts';
@@ -10,6 +11,8 @@ import type { Deployment } from './deployment.ts';
 const START_MS = 240_000;
 /** Longer than PgBouncer holds a client during a switchover. */
 const REQUEST_SECONDS = 45;
+const RESTART_MS = 1_000;
+const RESTARTS_MAX = 20;
 
 let nextPort = 3000;
 
@@ -34,9 +37,12 @@ export class Service {
   readonly name: string;
   readonly #port = nextPort++;
   readonly #deployment: Deployment;
-  readonly #program: Program;
+  readonly #launch: () => Program;
   readonly #logFile: string;
   readonly #store: ServiceOptions['store'];
+  #program: Program;
+  #isSupervised = false;
+  #restarts = 0;
 
   static async start(deployment: Deployment, mode: Mode, options: ServiceOptions): Promise<Service> {
     const service = new Service(deployment, mode, options);
@@ -56,12 +62,31 @@ export class Service {
     this.#deployment = deployment;
     this.#store = store;
     this.#logFile = join(deployment.dir, `${mode}.log`);
-    this.#program = deployment.launch(command(this.#port), env?.(this.#port) ?? {}, this.#logFile);
+    this.#launch = () => deployment.launch(command(this.#port), env?.(this.#port) ?? {}, this.#logFile);
+    this.#program = this.#launch();
   }
 
-  /** The process that was started first still runs. */
+  /** Its process runs, or is about to be restarted. */
   get isRunning(): boolean {
-    return this.#program.exitCode === undefined;
+    return this.#isSupervised || this.#program.exitCode === undefined;
+  }
+
+  get restarts(): number {
+    return this.#restarts;
+  }
+
+  /** Restarts it after each exit, as systemd would. Resolves after `stop`, or when it has exited too often. */
+  async supervise(): Promise<void> {
+    this.#isSupervised = true;
+    while (this.#restarts < RESTARTS_MAX) {
+      const outcome = await this.#program.ended;
+      await sleep(RESTART_MS);
+      if (!this.#isSupervised) return;
+      console.log(`restarting ${this.name}, which ended with ${outcome}:\n${this.log}`);
+      this.#restarts += 1;
+      this.#program = this.#launch();
+    }
+    this.#isSupervised = false;
   }
 
   /** The end of its output. */
@@ -94,6 +119,7 @@ export class Service {
   }
 
   stop(): void {
+    this.#isSupervised = false;
     if (this.isRunning) process.kill(-this.#program.id.pid, 'SIGKILL');
   }
 }

@@ -12,6 +12,7 @@ const OUTCOME = '{ ... on Order { state } ... on ErrorResult { errorCode message
 export const VENDURE: Server = {
   name: 'vendure',
   modes: ['session', 'pooled'],
+  needsSupervisor: true,
   storedIds: `SELECT split_part(c."emailAddress", '@', 1) FROM "order" o JOIN customer c ON c.id = o."customerId"
     JOIN payment p ON p."orderId" = o.id WHERE o.state = 'PaymentSettled'`,
 

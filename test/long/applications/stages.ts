@@ -14,6 +14,8 @@ export const MISSING = installedMissing() ?? applicationsMissing();
 const FIRST_DAY_MS = 900_000;
 /** The applications share two cores with their database. */
 const PAUSE_MS = 700;
+/** Further time for an application that has been restarted. */
+const RESTARTED_MS = 120_000;
 
 export interface Database {
   deploy(application: Application): Promise<Deployment>;
@@ -32,7 +34,14 @@ export function testApplications(applications: readonly (Application | Server)[]
   let used: (Running & { writer: DriverWriter })[] = [];
 
   const storedIds = async ({ storedIds: query, name }: Server) => (await database.sql(query, name)).split('\n');
-  const expectWrites = async () => expect.soft(await stalled(used.map(({ writer }) => writer))).toEqual([]);
+  const restarts = () => used.reduce((sum, { service }) => sum + service.restarts, 0);
+
+  async function expectWrites(): Promise<void> {
+    const writers = used.map(({ writer }) => writer);
+    const before = restarts();
+    const stuck = await stalled(writers);
+    expect.soft(stuck.length > 0 && restarts() > before ? await stalled(writers, RESTARTED_MS) : stuck).toEqual([]);
+  }
 
   it.for(applications.map((each) => [each.name, each] as const))(
     '%s installs, migrates twice and works',
@@ -58,13 +67,20 @@ export function testApplications(applications: readonly (Application | Server)[]
     await expectWrites();
     await expectWrites();
     expect(used.flatMap(({ writer }) => writer.errors)).toEqual([]);
+    for (const { server, service } of used) if (server.needsSupervisor === true) void service.supervise();
   });
 
   afterAll(() => {
-    for (const { writer } of used) writer.stop();
+    for (const { writer, service } of used) {
+      writer.stop();
+      service.stop();
+    }
   });
 
-  /** Each server must work again without a restart, and have all that it acknowledged. Returns the pooled port's errors. */
+  /**
+   * Each server must work again, and have all that it acknowledged, also before a restart. Only one that needs a supervisor may exit.
+   * Returns the pooled port's errors.
+   */
   async function survive(fault: () => Promise<unknown>): Promise<string[]> {
     await expectWrites();
     const sinceMs = performance.now();
@@ -76,7 +92,9 @@ export function testApplications(applications: readonly (Application | Server)[]
       expect.soft(missingRows(acknowledged, await storedIds(server)), service.name).toEqual([]);
       expect.soft(service.isRunning, `${service.name}: ${service.log}`).toBe(true);
       const [gapMs, errors] = [Math.round(writer.longestGapMs(sinceMs)), writer.errorsSince(sinceMs).length];
-      report.push(`${service.name}: ${acknowledged.length} acknowledged, ${errors} failed, longest gap ${gapMs} ms`);
+      report.push(
+        `${service.name}: ${acknowledged.length} acknowledged, ${errors} failed, longest gap ${gapMs} ms, ${service.restarts} restarts so far`,
+      );
     }
     console.log(report.join('\n'));
     return used.flatMap(({ mode, writer }) => (mode === 'pooled' ? writer.errorsSince(sinceMs) : []));
