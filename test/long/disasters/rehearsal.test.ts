@@ -4,7 +4,7 @@ import { LAB_PACKAGE, machinesMissing } from '../../../lab/machines/machines.ts'
 import { addressOf, Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
 import { BUILD_TIMEOUT_MS, historyHasRelease } from '../upgrade/released-checkout.ts';
 import { archiveNow, asSuperuser, installShop, LOCAL_APPLICATION, PORTS, SHOP } from './application.ts';
-import { installRelease } from './install-release.ts';
+import { installRelease, replacePackage } from './install-release.ts';
 import { runSection } from './page.ts';
 
 const REHEARSAL = clusterFile(
@@ -105,6 +105,8 @@ describe.skipIf(isUnavailable)('a cluster and a repository of Kornak 0.3.0', { t
 
   it("reconstructs the original's file, and takes it over", async () => {
     await lab.node(2).cut();
+    await replacePackage(lab.node(1));
+    await client.acknowledges();
     await lab.operator.run('mv cluster.yml original.yml; rm -r shop.secrets');
     const output = await runSection(lab.room, 'The cluster file and the secrets are lost', LOCAL_APPLICATION);
     expect(output).not.toContain('Removes:');

@@ -4,7 +4,7 @@ import { LAB_PACKAGE, machinesMissing } from '../../../lab/machines/machines.ts'
 import { until } from '../../../src/local/wait.ts';
 import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
 import { BUILD_TIMEOUT_MS, historyHasRelease } from '../upgrade/released-checkout.ts';
-import { installRelease } from './install-release.ts';
+import { installRelease, replacePackage } from './install-release.ts';
 import { type Disaster, expectAllRows, interruptRecovery, loseAllBut, untilFenced } from './lost-machines.ts';
 import { runSection } from './page.ts';
 
@@ -60,6 +60,9 @@ describe.skipIf(isUnavailable).each(CASES)('a cluster of Kornak %s', { timeout: 
     await Promise.all([replaced?.wipe(), gone?.cut()]);
     const nodes = [1, 2, 3].filter((node) => lab.node(node) !== gone);
     const file = clusterFile(nodes, `etcd: {hosts: [${disaster.survivor.name}]}`);
+    expect((await lab.tryApply(file)).stderr).toContain('KN0891');
+    await replacePackage(disaster.survivor);
+    await client.acknowledges();
     await lab.apply(file);
     await expectAllRows(client);
     expect(await replaced?.run('ip rule')).toContain(gone?.address);

@@ -5,7 +5,9 @@ import type { OperationRecord } from '../../../src/core/operations/record.ts';
 import { until } from '../../../src/local/wait.ts';
 import { type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
 
+/** Without the firewall, the last test reaches the proxies' own filters. */
 const HOSTS = `
+firewall: false
 etcd: {hosts: {pg1: 10.0.0.11, pg2: 10.0.0.12, witness: 10.0.0.13}}
 proxy: {hosts: {witness: 10.0.0.13}}
 databases: {"магазин's": {owner: shop}}
