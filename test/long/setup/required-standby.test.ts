@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { until } from '../../../src/local/wait.ts';
+import { DRILL } from '../../support/drill.ts';
 import { type Client, clusterFile, installCluster, type SetupLab } from '../../support/setup-lab.ts';
 import { asSuperuser } from '../disasters/application.ts';
 import { expectAllRows, machineWithRole } from '../disasters/lost-machines.ts';
@@ -27,7 +28,7 @@ describe.skipIf(machinesMissing())('kornak.require_standby under setup', { timeo
     const before = await state();
     await work();
     await expectAllRows(client);
-    expect(await state()).toEqual(before);
+    expect.soft(await state()).toEqual(before);
   }
 
   beforeAll(async () => {
@@ -39,7 +40,10 @@ describe.skipIf(machinesMissing())('kornak.require_standby under setup', { timeo
   it('keeps writing when --local adds two nodes that do not exist yet', async () => {
     await lab.operator.run('cp -a shop.secrets /srv/lab');
     const apply = 'cd /srv/lab; cat > cluster.yml; kornakctl setup apply cluster.yml --local pg1 --force';
-    await withoutInterruption(() => primary().try(apply, fileOf(NODES)));
+    await withoutInterruption(async () => {
+      const { code, stderr } = await primary().try(apply, fileOf(NODES));
+      expect.soft(code, stderr).toBe(0);
+    });
     expect(await isRequired()).toBe(true);
   });
 
@@ -47,6 +51,13 @@ describe.skipIf(machinesMissing())('kornak.require_standby under setup', { timeo
     await lab.operator.run('cp -a /srv/lab/shop.secrets .');
     await withoutInterruption(() => lab.apply(fileOf(NODES)));
     await machineWithRole(lab, 'Sync Standby');
+  });
+
+  it('passes a drill, which puts the primary back', async () => {
+    await until('the drill may begin', () => lab.operator.run(`${DRILL} --dry-run --only switchover`), 60_000);
+    await lab.operator.run(`${DRILL} --force --only switchover`);
+    expect(await lab.leader(1)).toBe(1);
+    await expectAllRows(client);
   });
 
   it('refuses an update while a replica is down, and keeps writing', async () => {
@@ -78,7 +89,15 @@ describe.skipIf(machinesMissing())('kornak.require_standby under setup', { timeo
   it('goes on alone once it has shrunk to a pair', async () => {
     await withoutInterruption(() => lab.apply(fileOf([1, 2])));
     expect(await isRequired()).toBe(false);
-    await lab.node(2).cut();
+    await lab.node(2).run('systemctl stop kornak');
     await expectAllRows(client);
+  });
+
+  it('keeps writing while it grows from one node to three in one plan', async () => {
+    await lab.apply(fileOf([1]));
+    await Promise.all([2, 3].map((node) => lab.node(node).wipe()));
+    await withoutInterruption(() => lab.apply(fileOf(NODES)));
+    await machineWithRole(lab, 'Sync Standby');
+    expect(await isRequired()).toBe(true);
   });
 });
