@@ -11,7 +11,7 @@ import { MISSING, testApplications } from './stages.ts';
 /** All others use a local proxy. */
 const ON_VIRTUAL_IP: Server = { ...VENDURE, name: 'vendure_on_virtual_ip', modes: ['session'] };
 
-describe.skipIf(MISSING)('real applications on an installed cluster', () => {
+describe.skipIf(MISSING)('real applications on an installed cluster', { timeout: 480_000 }, () => {
   let lab: DriverLab;
   let localProxy: readonly string[];
 
