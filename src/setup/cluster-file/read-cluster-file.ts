@@ -30,6 +30,7 @@ import { extensionSpec } from './extensions.ts';
 import { checkFeatureSection } from './feature-sections.ts';
 import { hbaDefect, hbaRules } from './hba-line.ts';
 import { assignRoles } from './host-roles.ts';
+import { InvalidClusterFile } from './invalid-file.ts';
 import { checkRepositories } from './repositories.ts';
 import { windowOf } from './updates-section.ts';
 import { secretNameIn } from './value-kinds.ts';
@@ -81,9 +82,11 @@ export function decodeClusterFile({ map, places, findings }: YamlFile, path: str
     findings: findings.filter(({ kind }) => kind !== 'noConfiguration'),
   };
   const check = (): void => {
-    if (report.findings.length === 0) return;
-    const detail = report.findings.slice(0, FINDINGS_SHOWN).map((each) => `\n  ${formatFinding(each)}`);
-    throw new Refusal(SETUP_ERRORS.invalidClusterFile({ path, detail: detail.join('') }));
+    if (report.findings.length > 0)
+      throw new InvalidClusterFile(
+        path,
+        report.findings.slice(0, FINDINGS_SHOWN).map((each) => formatFinding(each)),
+      );
   };
   reportUnknownKeys(map, CLUSTER_FILE, [], report);
   check();
