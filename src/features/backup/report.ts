@@ -21,7 +21,6 @@ import { foreignTimelines } from './archive/foreign.ts';
 import { isGood } from './operations/choices.ts';
 import { lossProblem, marksProblem } from './keeping/roster.ts';
 import { allBackupsOf } from '../repository/pgbackrest/info.ts';
-import { olderAgentProblem } from '../../core/config-change/kept-backups.ts';
 
 export function emptyStatus(member: string): BackupStatus {
   const runs = { last_attempt: null, last_verify: null, last_drill: null, last_successful_drill: null };
@@ -82,7 +81,6 @@ function keptProblems({ setup, watcher: { inspection } }: Service): readonly (Pr
   return [
     lossProblem(inspection.kept, inspection.listing, Date.now()),
     marksProblem(inspection.kept, allBackupsOf(inspection.catalog), Date.now()),
-    inspection.kept.length > 0 ? olderAgentProblem(setup.context.cluster().view) : undefined,
     untestedProblem(setup.state),
   ];
 }

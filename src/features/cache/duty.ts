@@ -2,7 +2,6 @@
 import { followsLeader, isRunningPrimary, promotableStandbys } from '../../client/members/roles.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
-import { PREPARATION_CAPABILITY } from '../../core/operations/leader-change.ts';
 
 const REPLAY_BEHIND_BYTES = 64n * 2n ** 20n;
 
@@ -10,9 +9,7 @@ const REPLAY_BEHIND_BYTES = 64n * 2n ** 20n;
 export function sourceFor(name: string, view: ClusterView): Member | undefined {
   const [leader, own] = [leaderMember(view), view.members.find((member) => member.name === name)];
   if (own === undefined || leader?.name === name || !followsLeader(own.data)) return undefined;
-  return isRunningPrimary(leader?.data) && leader?.data.kornak?.can.includes(PREPARATION_CAPABILITY)
-    ? leader
-    : undefined;
+  return isRunningPrimary(leader?.data) && leader?.data.kornak !== undefined ? leader : undefined;
 }
 
 /** A synchronous standby, or the target of a scheduled switchover. In asynchronous mode, any eligible replica may win. */

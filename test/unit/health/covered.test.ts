@@ -64,7 +64,6 @@ test.each([
   'keptLost',
   'keptUntested',
   'marksUnreadable',
-  'olderAgent',
 ] as const)('the backup problem %s has an alert, because backups and archiving go on', (name) => {
   expect(found(backupProblem(BACKUP_ERRORS[name]))).toHaveLength(1);
 });

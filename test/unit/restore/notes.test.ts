@@ -2,14 +2,12 @@ import { expect, test } from 'vitest';
 import type { Host } from '../../../src/features/copies/host.ts';
 import { replacementNotes } from '../../../src/features/restore/side-effects.ts';
 import { registrationWarning } from '../../../src/features/restore/source/registration.ts';
-import { member, view } from '../../support/core-builders.ts';
-
-const running = (...can: string[]) => view({ members: [member('a', { kornak: { protocol: 1, can } })] });
+import { member, patroniMember, view } from '../../support/core-builders.ts';
 
 test.each([
   ['is in another etcd', true, view({ initialize: { value: undefined, revision: 0 } })],
-  ['runs 0.2.0', true, running('restore')],
-  ['has operation records', false, running('restore', 'stop')],
+  ['has a Patroni member', true, view({ members: [member('a'), patroniMember('b')] })],
+  ['has operation records', false, view({ members: [member('a')] })],
 ])('the plan warns about expiry if the source %s: %s', (_, warns, origin) => {
   const request = { target: { kind: 'latest', value: '' }, from_cluster: 'shop' } as const;
   expect(registrationWarning({ context: { scope: 'copy' } } as Host, request, origin) !== undefined).toBe(warns);

@@ -23,7 +23,6 @@ import { announceExpiry, holdLines, showBackupPlan } from './plan.ts';
 import { leaderOf } from './shared.ts';
 import { reportingFailure } from '../../../ctl/output/json-failure.ts';
 import { timeToText } from '../../../ctl/typed-time.ts';
-import { olderAgentProblem } from '../../../core/config-change/kept-backups.ts';
 import { keepLines, releaseLines, untilOf } from './keeping.ts';
 import type { OperationFlags } from '../commands.ts';
 
@@ -102,8 +101,7 @@ export function runOperation<Name extends OperationName>(
   const { dryRun, json: isJson = false } = flags;
   return reportingFailure(terminal, isJson, async () => {
     const body = bodyOf(flags, terminal.now());
-    const keeps = name === 'keep' || flags.keep !== undefined;
-    const leader = await leaderOf(flags.cluster, session, keeps ? olderAgentProblem : undefined);
+    const leader = await leaderOf(flags.cluster, session);
     if (name === 'create' && dryRun) return showBackupPlan(session, leader, flags);
     if (name === 'create') await announceExpiry(session, leader, flags);
     await askConsent(name, flags, session, { leader, body });

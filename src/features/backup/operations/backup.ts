@@ -44,7 +44,7 @@ export async function takeBackup(operation: Operation, request: BackupRequest): 
   const { setup, watcher, task } = operation;
   const { keep, startsOver = false } = request;
   // A name that is refused is no failed backup.
-  if (keep !== undefined) assertCanKeep(operation, storedIn(await watcher.inspect({ startsOver })), keep);
+  if (keep !== undefined) assertCanKeep(storedIn(await watcher.inspect({ startsOver })), keep);
   return recorded(operation, 'backup', async (findings) => {
     task.progress({ phase: 'checking the repository' });
     await setup.repository();

@@ -1,5 +1,4 @@
 // Keeps a backup beyond the ordinary retention, and releases it.
-import { olderAgentProblem } from '../../../core/config-change/kept-backups.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import {
@@ -37,10 +36,8 @@ interface ReleaseRequest {
 }
 
 /** Throws KornakError unless the name can be given to that backup, or without a label to a new one. */
-export function assertCanKeep({ setup }: Service, backups: readonly Stored[], request: KeepRequest): void {
+export function assertCanKeep(backups: readonly Stored[], request: KeepRequest): void {
   const { name, label, until } = request;
-  const older = olderAgentProblem(setup.context.cluster().view);
-  if (older !== undefined) throw new KornakError(older);
   if (endMs(request) <= Date.now())
     throw new KornakError(
       BACKUP_ERRORS.invalidRequest({ detail: `cannot keep a backup until ${until}, which is in the past` }),
@@ -54,7 +51,7 @@ export async function keepBackup(operation: Operation, request: KeepRequest): Pr
   const stored = storedIn(await operation.watcher.inspect());
   const label = request.label ?? stored.findLast(({ isSound }) => isSound)?.label;
   if (label === undefined) throw new KornakError(BACKUP_ERRORS.noBackup());
-  assertCanKeep(operation, stored, { ...request, label });
+  assertCanKeep(stored, { ...request, label });
   const backup = stored.find((each) => each.label === label);
   if (backup === undefined) throw new KornakError(BACKUP_ERRORS.unknownBackup({ label }));
   const { name } = request;

@@ -6,7 +6,6 @@ import type { ClusterView } from '../../../core/model/cluster.ts';
 import type { PeerStatus } from '../../../core/model/observation.ts';
 import { seen, type Seen, unknown } from '../../../core/model/seen.ts';
 import { sizeText } from '../../../core/model/units.ts';
-import { ASYNC_CANDIDATE_CAPABILITY } from '../../../core/operations/leader-change.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { type ConditionName, CONDITIONS } from '../../health/catalog.ts';
@@ -102,7 +101,7 @@ function isRanked({ rank }: Contender): boolean {
   return rank !== undefined;
 }
 
-/** In synchronous mode, Patroni and older agents hand over only to a synchronous standby. */
+/** In synchronous mode, Patroni hands over only to a synchronous standby. */
 function mayBeNamed(
   { name }: Contender,
   view: ClusterView | undefined,
@@ -110,7 +109,7 @@ function mayBeNamed(
   snapshot: Snapshot,
 ): boolean {
   if (view === undefined) return false;
-  const allowsAsync = leaderMember(view)?.data.kornak?.can.includes(ASYNC_CANDIDATE_CAPABILITY) === true;
+  const allowsAsync = leaderMember(view)?.data.kornak !== undefined;
   if (config.synchronousMode !== 'off' && !allowsAsync) return false;
   const asked = { ...view, failover: { ...view.failover, value: { candidate: name } } };
   return electionField(asked, config, snapshot).some((it) => it.name === name && isRanked(it));
@@ -224,7 +223,7 @@ function troubleOf(situation: Situation, issueCount: number): string | undefined
 function reportedTrouble({ reports: { alerts, findings } }: Situation, issueCount: number): string | undefined {
   if (issueCount > 0)
     return `The cluster is running with ${issueCount} open ${issueCount === 1 ? 'problem' : 'problems'}`;
-  // As in doctor, it is no failure that Patroni or an older version does not offer the checks.
+  // As in doctor, it is no failure that Patroni does not offer the checks.
   const hasFailedChecks = [alerts, findings].some(
     (report) => report?.state === 'failed' && report.failure?.code !== HOST_ERRORS.unsupported.code,
   );

@@ -80,8 +80,8 @@ export const BACKUP_CONDITIONS = {
     severity: 'warning',
     heldWith: 'backup_too_old',
     detect: ofBackups((status) => {
-      const { olderAgent, marksUnreadable, keptUntested, notKept } = BACKUP_ERRORS;
-      return status.listing === null ? undefined : reported(status, olderAgent, marksUnreadable, keptUntested, notKept);
+      const { marksUnreadable, keptUntested, notKept } = BACKUP_ERRORS;
+      return status.listing === null ? undefined : reported(status, marksUnreadable, keptUntested, notKept);
     }),
   },
   foreign_timeline: {

@@ -16,9 +16,8 @@ export function registrationWarning(host: Host, request: RestoreRequest, origin:
   const source = sourceOf(host, request);
   if (source === undefined) return undefined;
   if (origin.initialize.value === undefined) return warning(source, 'it is not in this etcd');
-  // The operation record came with the same version as this capability.
-  const older = origin.members.find(({ data }) => data.kornak?.can.includes('stop') !== true);
-  return older && warning(source, `${older.name} runs Patroni or an older Kornak`);
+  const patroni = origin.members.find(({ data }) => data.kornak === undefined);
+  return patroni && warning(source, `${patroni.name} runs Patroni`);
 }
 
 function warning(source: string, reason: string): string {

@@ -68,16 +68,8 @@ export function firstObstacle({ view, primary, from, request }: Situation): Prob
 
 /** kornakctl checks this too, because such a leader cannot be asked. */
 export function clusterObstacle(view: ClusterView, primary: string): Problem | undefined {
-  const unstoppable = whyNotStoppable(
-    view,
-    { member: primary, other: { kind: UPGRADE, members: [] } },
-    view.restore?.value?.run?.id,
-  );
-  const older = view.members.find(({ data }) => data.kornak?.can.includes('upgrade') !== true)?.name;
-  return (
-    unstoppable ??
-    (older === undefined ? undefined : notReady(`${older} runs an older Kornak`, `update Kornak on ${older}`))
-  );
+  const requester = { member: primary, other: { kind: UPGRADE, members: [] } };
+  return whyNotStoppable(view, requester, view.restore?.value?.run?.id);
 }
 
 export function planOf(findings: Findings): UpgradePlan {
