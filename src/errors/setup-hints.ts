@@ -20,7 +20,6 @@ export const SETUP_HINTS: Readonly<Record<ErrorCode, string>> = {
   ...each(RESTORE, 'KN0018', 'KN0104', 'KN0442', 'KN0443', 'KN0755', 'KN0757', 'KN1115', 'KN1116', 'KN1303'),
   ...each(RESTORE, 'KN2121', 'KN5006', 'KN5007'),
   KN0006: `${inFile('correct them')}; if they are not there, use "kornakctl edit-config"`,
-  KN0014: `it runs an older version of Kornak; ${UPDATE}, or choose another member`,
   KN0017: inFile('set it, with {secret: NAME} for a secret,'),
 
   KN0101: inFile('add a backup section with a repository'),

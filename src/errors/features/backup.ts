@@ -81,7 +81,7 @@ export const BACKUP_ERRORS = {
   noSecond: defineError({
     code: 'KN0115',
     message: 'there is no second backup repository',
-    hint: 'leave out --repo, or set both kornak.backup.repository and kornak.backup.second.repository; it needs Kornak 0.4 or later',
+    hint: 'leave out --repo, or set both kornak.backup.repository and kornak.backup.second.repository',
   }),
 
   // The repository.

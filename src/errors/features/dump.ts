@@ -19,7 +19,7 @@ export const DUMP_ERRORS = {
   busy: defineError({
     code: 'KN0304',
     message: 'another dump {activity} is running: {other}',
-    hint: 'wait until it has ended; after a crash, its lock expires within a minute',
+    hint: 'wait until it has ended; after a crash, its record expires within a minute',
   }),
   directoryUnusable: defineError({
     code: 'KN0305',

@@ -69,7 +69,7 @@ export const HOST_ERRORS = {
   unsupported: defineError({
     code: 'KN0014',
     message: 'member {name} does not have the {feature} feature',
-    hint: 'it runs Patroni or an older version of Kornak; upgrade it, or choose another member',
+    hint: 'it runs Patroni; migrate it to Kornak, or choose another member',
   }),
   taskLost: defineError({
     code: 'KN0015',

@@ -69,7 +69,7 @@ export const IMPORT_ERRORS = {
   nodeUnchecked: defineError({
     code: 'KN0363',
     message: 'cannot check {member}: {detail}',
-    hint: 'every member must run PostgreSQL and Kornak 0.6 or later; run "kornakctl doctor"',
+    hint: 'every member must run Kornak, and its PostgreSQL must be up; run "kornakctl doctor"',
   }),
   unsupported: defineError({
     code: 'KN0364',

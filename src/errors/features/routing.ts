@@ -217,7 +217,7 @@ export const ROUTING_ERRORS = {
   notReconnected: defineError({
     code: 'KN0467',
     message: '{done} of {total} PgBouncers replace their server connections; there was no answer from {proxies}',
-    hint: 'see "kornakctl routing status"; where the router is stopped or older than 0.4.0, run RECONNECT in the admin console of PgBouncer',
+    hint: 'see "kornakctl routing status"; where the router is stopped, run RECONNECT in the admin console of PgBouncer',
   }),
 
   // The gate.

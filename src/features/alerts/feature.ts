@@ -29,9 +29,6 @@ const route = routesOf<Alerting>();
 const silenceRoute = routesOf<Alerting>(({ message }) =>
   refused(400, ALERTS_ERRORS.invalidSilence({ detail: message })),
 );
-const forgetRoute = routesOf<Alerting>(({ detail }) =>
-  refused(409, ALERTS_ERRORS.cannotForget({ name: '""', detail })),
-);
 
 export const alertsFeature: Feature<'alerts', Alerting> = {
   name: 'alerts',
@@ -76,7 +73,7 @@ export const alertsFeature: Feature<'alerts', Alerting> = {
       handle: ({ body }, alerting) => silence(body, alerting),
     }),
     route({ ...ALERTS_API.endSilence, doc: 'Ends a silence.', handle: endSilence }),
-    forgetRoute({
+    route({
       ...ALERTS_API.forget,
       doc: 'Stops expecting the removed `member` to return.',
       body: z.object({ member: z.string() }),

@@ -195,7 +195,6 @@ const OPERATOR_ROUTES = [
   }),
 ];
 
-/** Kornak 0.2 refuses unknown fields, so a primary must not send it new ones. */
 const REPLICA_ROUTES = [
   route({
     ...BACKUP_API.replicaCertificate,

@@ -45,7 +45,7 @@ interface Records {
   /** Has a lease, so a member that runs no backup feature has none. */
   readonly [member: `members/${string}`]: {
     readonly problem: Problem | null;
-    /** It answers `wanted/NAME`, which Kornak 0.2 does not. */
+    /** Without it, the previous release does not use `wanted/NAME`. */
     readonly answers_wanted?: true;
   };
   /** WAL that the primary asks of a replica whose REST API refuses it. The replica replaces `files` with its answer. */

@@ -8,6 +8,7 @@ import { operationText } from '../../core/operations/record.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
+import { OPERATION_ERRORS } from '../../errors/operations.ts';
 import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Feature, FeatureMetric } from '../feature.ts';
@@ -75,15 +76,15 @@ export const dumpFeature: Feature<'dump', Context> = {
   },
 };
 
-/** If another one is running or etcd is unreachable, the caller gets a task that fails. Clients of Kornak 0.2 rely on that. */
+/** Others may start once its record has expired, and would delete its unfinished work. So it stops if it loses etcd. */
 async function start(context: Context, request: OperationRequest, work: Work): Promise<StartedOperation> {
   try {
-    return await context.operations.start(request, work);
+    return await context.operations.start({ ...request, withoutEtcd: 'stop' }, work);
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
     const problem = startProblem(request.kind, error);
     if (request.kind === 'dump') context.publish({ kind: 'dump.failed', text: problem.message, problem });
-    return context.operations.start({ ...request, isLocal: true }, () => Promise.reject(new KornakError(problem)));
+    throw new Refusal(problem);
   }
 }
 
@@ -121,12 +122,14 @@ async function dumpAndReport(context: Context, databases: readonly string[], tas
     context.publish({ kind: 'dump.finished', text: `dump ${dump.id} of ${names} is complete` });
     return dump;
   } catch (error) {
+    const cause: unknown = task.signal.aborted ? task.signal.reason : error;
     const problem =
-      error instanceof KornakError
-        ? error.problem
-        : DUMP_ERRORS.dumpFailed({ what: 'the cluster', detail: reasonOf(error) });
-    task.signal.throwIfAborted();
-    if (problem.code !== DUMP_ERRORS.busy.code) await record({ problem });
+      cause instanceof KornakError
+        ? cause.problem
+        : DUMP_ERRORS.dumpFailed({ what: 'the cluster', detail: reasonOf(cause) });
+    // A cancellation and the end of the feature host are no failures, but the loss of etcd is.
+    if (problem.code !== OPERATION_ERRORS.recordLost.code) task.signal.throwIfAborted();
+    await record({ problem });
     context.publish({ kind: 'dump.failed', text: problem.message, problem });
     throw new KornakError(problem);
   }

@@ -1,7 +1,6 @@
 // Connects SQL and PostgreSQL's client programs to the primary, wherever it runs.
 import { basename, join } from 'node:path';
 import type { RunningOperation } from '../../client/record/operation.ts';
-import { textField } from '../../core/layout/fields.ts';
 import type { Upstream } from '../../core/model/local-postgres.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { copyToolEnvironment } from '../../postgres/jobs/context/copy-programs.ts';
@@ -47,64 +46,54 @@ interface Job {
   readonly fills: readonly string[];
 }
 
-/** Also takes the lock of Kornak 0.2, which ignores operation records and would delete the unfinished work of others. */
 export async function withTools<T>(
   context: Context,
   { activity, signal, fills }: Job,
   work: (tools: Tools) => Promise<T>,
 ): Promise<T> {
   const { member, upstream } = primaryOf(context);
-  const lock = await context.keys.hold(`lock/${activity}`, { version: 1, member: context.name });
-  if (lock === undefined) {
-    const holder = textField(context.keys.get(`lock/${activity}`)?.value ?? {}, 'member') ?? 'another member';
-    throw new Refusal(DUMP_ERRORS.busy({ activity, other: `${holder} holds the lock` }));
-  }
-  try {
-    const deadline = deadlineIn(context.clock, context.settings().timeoutMs, AbortSignal.any([signal, lock.lost]));
-    const { postgresql } = member.config();
-    const found = await findMemberBinaries({ ...postgresql, dataDir: member.dataDir, binDir: member.binDir }, deadline);
-    if (found.kind === 'missing') throw new Refusal(found.problem);
-    const { binaries } = found;
-    const { superuser: login, database: ownDatabase } = postgresql;
-    const stateDir = join(context.dir, activity);
-    await ensureDirectory(stateDir, member.runAs);
-    const caller = { options: { ...postgresql, stateDir, runAs: member.runAs }, binaries };
-    const pathOf = (name: string): string => programIn(binaries.dir, name, postgresql);
-    const [place, addresses] = [{ ...upstream, database: ownDatabase, login }, publishedAddresses(context)];
-    const target = { place, addresses, deadline, program: pathOf, runAs: member.runAs, dir: stateDir };
-    return await withToolLogin(caller, { login, upstream, pairs: { dbname: ownDatabase } }, (given) =>
-      work({
-        deadline,
-        sql: (database = ownDatabase, use) =>
-          withConnection({ ...upstream, database, login }, 'dump', deadline, async (connection) => {
-            await connection.query('SET statement_timeout = 0', deadline);
-            return use((text, values = []) =>
-              connection.query(values.length === 0 ? text : { text, values: [...values] }, deadline),
-            );
-          }),
-        asTarget: (use) => withDiskWatch(diskWatch('the restore', fills), (full) => use(alsoStoppedBy(target, full))),
-        client: (database, settings) => toolClient(given, database, settings),
-        async write(name, text) {
-          const path = join(stateDir, name);
-          await writeFileIfChanged({ path, mode: 0o600, owner: member.runAs }, text);
-          return path;
-        },
-        command: (program, database = ownDatabase, ...args) => [
-          pathOf(program),
-          ...toolClient(given, database).args,
-          ...args,
-        ],
-        async run([program = '', ...args]) {
-          const name = basename(program);
-          const run = { program, args, runAs: member.runAs, deadline, env: toolClient(given, ownDatabase).env };
-          const result = await runWatched(run, name, fills);
-          return result.kind === 'exited' && result.code === 0 ? undefined : programFailure(name, result);
-        },
-      }),
-    );
-  } finally {
-    await lock.release();
-  }
+  const deadline = deadlineIn(context.clock, context.settings().timeoutMs, signal);
+  const { postgresql } = member.config();
+  const found = await findMemberBinaries({ ...postgresql, dataDir: member.dataDir, binDir: member.binDir }, deadline);
+  if (found.kind === 'missing') throw new Refusal(found.problem);
+  const { binaries } = found;
+  const { superuser: login, database: ownDatabase } = postgresql;
+  const stateDir = join(context.dir, activity);
+  await ensureDirectory(stateDir, member.runAs);
+  const caller = { options: { ...postgresql, stateDir, runAs: member.runAs }, binaries };
+  const pathOf = (name: string): string => programIn(binaries.dir, name, postgresql);
+  const [place, addresses] = [{ ...upstream, database: ownDatabase, login }, publishedAddresses(context)];
+  const target = { place, addresses, deadline, program: pathOf, runAs: member.runAs, dir: stateDir };
+  return await withToolLogin(caller, { login, upstream, pairs: { dbname: ownDatabase } }, (given) =>
+    work({
+      deadline,
+      sql: (database = ownDatabase, use) =>
+        withConnection({ ...upstream, database, login }, 'dump', deadline, async (connection) => {
+          await connection.query('SET statement_timeout = 0', deadline);
+          return use((text, values = []) =>
+            connection.query(values.length === 0 ? text : { text, values: [...values] }, deadline),
+          );
+        }),
+      asTarget: (use) => withDiskWatch(diskWatch('the restore', fills), (full) => use(alsoStoppedBy(target, full))),
+      client: (database, settings) => toolClient(given, database, settings),
+      async write(name, text) {
+        const path = join(stateDir, name);
+        await writeFileIfChanged({ path, mode: 0o600, owner: member.runAs }, text);
+        return path;
+      },
+      command: (program, database = ownDatabase, ...args) => [
+        pathOf(program),
+        ...toolClient(given, database).args,
+        ...args,
+      ],
+      async run([program = '', ...args]) {
+        const name = basename(program);
+        const run = { program, args, runAs: member.runAs, deadline, env: toolClient(given, ownDatabase).env };
+        const result = await runWatched(run, name, fills);
+        return result.kind === 'exited' && result.code === 0 ? undefined : programFailure(name, result);
+      },
+    }),
+  );
 }
 
 function toolClient(

@@ -33,8 +33,6 @@ export const NODE_NEEDS = z.object({
   bytes: z.number(),
   extensions: texts,
   locales: texts,
-  /** The first of `files`, for members that run release 0.6.0. */
-  ca_file: TEXT.optional(),
   files: z.array(TEXT).optional(),
 });
 export type NodeNeeds = Shape<typeof NODE_NEEDS>;
@@ -83,7 +81,7 @@ const COMPARED = z.object({
   rows: z.number(),
   sequences: z.number().optional(),
   duration_ms: z.number(),
-  unequal: z.array(UNEQUAL).optional(),
+  unequal: z.array(UNEQUAL),
 });
 export type Compared = Shape<typeof COMPARED>;
 
@@ -109,10 +107,10 @@ export const IMPORT_STATUS = z
     /** How much of the source's WAL is not imported yet. Absent if the source was not read, or has no slot. */
     behind_bytes: z.number().optional(),
     retained_bytes: z.number().optional(),
-    /** The size of the tables that a finish copies while writes are stopped, without indexes. Kornak 0.7 lacks it. */
+    /** The size of the tables that a finish copies while writes are stopped, without indexes. */
     unreplicated_bytes: z.number().optional(),
     needs_comparison: z.boolean(),
-    /** Absent on a primary with Kornak 0.6, whose finish neither checks all data nor revokes CONNECT. */
+    /** Always true. The previous release warns without it. */
     has_full_check: z.boolean().optional(),
     /** Why it needs an operator. */
     trouble: z.string().optional(),

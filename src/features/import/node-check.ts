@@ -28,8 +28,8 @@ export async function checkNode(query: Query, member: string, dataDir: string, n
       if (!(error instanceof SqlFailure && error.code === INVALID_VALUE)) throw error;
       problems.push(IMPORT_ERRORS.localeMissing({ member, locale }));
     });
-  for (const file of needs.files ?? [needs.ca_file])
-    if (file !== undefined && !(await exists(file)))
+  for (const file of needs.files ?? [])
+    if (!(await exists(file)))
       problems.push(
         IMPORT_ERRORS.cannotFollow({
           reason: `${member} lacks ${file}`,

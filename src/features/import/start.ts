@@ -49,13 +49,11 @@ async function examine(target: Target, request: ImportRequest): Promise<Findings
   const survey = await atSource(target, request, (source) => surveySource(source, request));
   const { LC_COLLATE = 'C', LC_CTYPE = 'C' } = localeFor(request, survey, destination.version);
   const follows = request.follow === true;
-  const files = follows ? sourceFiles(request) : [];
   const nodes = await target.checkNodes({
     bytes: survey.bytes,
     extensions: survey.extensions.map(({ name }) => name),
     locales: [...new Set([LC_COLLATE, LC_CTYPE])],
-    ca_file: files[0],
-    files,
+    files: follows ? sourceFiles(request) : [],
   });
   const replicationError = follows
     ? await atSource(target, request, () => Promise.resolve(undefined), 'database').catch(errorText)

@@ -80,6 +80,7 @@ export const MEMBER_STEP = z.discriminatedUnion('step', [
   }),
   STEP.extend({ step: z.literal('replay'), lsn: z.string() }),
   STEP.extend({ step: z.literal('hold'), checkpoint: CHECKPOINT }),
+  // The previous release reads `manifest_version`.
   STEP.extend({ step: z.literal('link'), origin_limit: z.int().optional(), manifest_version: z.int().optional() }),
   STEP.extend({ step: z.literal('finish') }),
 ]);
@@ -87,7 +88,7 @@ export type MemberStep = z.infer<typeof MEMBER_STEP>;
 export type StepOf<Name extends MemberStep['step']> = Extract<MemberStep, { step: Name }>;
 
 /** What a replica can fetch from the primary. */
-export const PART_NAME = /^(probe|manifest|manifest-2|0|[1-9]\d*)$/;
+export const PART_NAME = /^(probe|manifest-2|0|[1-9]\d*)$/;
 
 export const MEMBER_REPORT = z.object({
   problems: z.array(PROBLEM),
@@ -96,7 +97,6 @@ export const MEMBER_REPORT = z.object({
   release: z.string().optional(),
   is_delayed: z.boolean().optional(),
   has_checksums: z.boolean().optional(),
-  /** Kornak 0.3 does not report it. */
   text: TEXT_SUPPORT.optional(),
 });
 export type MemberReport = Shape<typeof MEMBER_REPORT>;

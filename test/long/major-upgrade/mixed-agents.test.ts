@@ -1,4 +1,4 @@
-// Release 0.4.0 describes the new data directory to a replica in an older format.
+// A major upgrade while one member runs the previous release of Kornak.
 import { expect, test } from 'vitest';
 import { kornakAt } from '../../../src/local/cluster/product.ts';
 import { startMembers, startWriter } from '../../support/cluster-fixtures.ts';
@@ -6,11 +6,11 @@ import { clusterOn, flagsFor, lacksVersion, upgrade, versionOf } from '../../sup
 import { switchOver } from '../../support/routing.ts';
 import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from '../upgrade/released-checkout.ts';
 
-test.skipIf(lacksVersion(16, 17, 18) || !historyHasRelease('0.4.0'))(
-  'the replica is linked, whichever member runs release 0.4.0',
+test.skipIf(lacksVersion(16, 17, 18) || !historyHasRelease('0.12.0'))(
+  'the replica is linked, whichever member runs release 0.12.0',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
   async () => {
-    const release = kornakAt(await buildRelease('0.4.0'));
+    const release = kornakAt(await buildRelease('0.12.0'));
     const cluster = await clusterOn(16, {
       members: ['a', 'b'],
       dcs: { synchronous_mode: true },

@@ -1,4 +1,4 @@
-// A repository that times out is KN0136, but a member with an older release reports it as KN0120.
+// A repository that does not answer can be slow (KN0136) for one member, and unreachable (KN0120) for another.
 import { expect, test } from 'vitest';
 import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import { isDue, pendingChanges } from '../../../src/features/alerts/ledger/transitions.ts';

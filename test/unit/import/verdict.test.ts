@@ -8,7 +8,6 @@ import {
   judgeView,
   problemsOf,
 } from '../../../src/features/import/check/verdict.ts';
-import { resultLines, stepPlan } from '../../../src/features/import/cli/texts.ts';
 import { reusableComparison } from '../../../src/features/import/follow/continuity.ts';
 
 const ORDERS: Relation = {
@@ -89,14 +88,4 @@ test.each([
 ])('a comparison of %i ms counts at %s: %s', (durationMs, now, counts) => {
   const comparison = { endedAt: '2030-01-01T00:00:00Z', durationMs, findings: [] };
   expect(reusableComparison({ comparison }, now) !== undefined).toBe(counts);
-});
-
-test('kornakctl promises no more than a primary with 0.6.0 does', () => {
-  const status = { database: 'shop', source: 'old/shop', phase: 'following', needs_comparison: false } as const;
-  expect(stepPlan('finish', status).join(' ')).not.toContain('CONNECT');
-  expect(stepPlan('finish', { ...status, has_full_check: true }).join(' ')).toContain('CONNECT');
-  const compared = { tables: 1, rows: 1, duration_ms: 1 };
-  expect(resultLines({ database: 'shop', outcome: 'imported', compared, notes: [] }, []).join(' ')).not.toContain(
-    'matches',
-  );
 });

@@ -110,12 +110,10 @@ test('the plan says how to keep the room for locks when it reaches PostgreSQL 19
   expect(warnings(18, { config }) + warnings(19)).not.toContain('max_locks');
 });
 
-test.each([
-  ['Kornak 0.3', undefined],
-  ['another C library', { ...TEXT, versions: { 'libc locale de_DE': '2.41' } }],
-])('a replica with %s is a warning', (words, text) => {
+test('a replica with another C library is a warning', () => {
+  const text = { ...TEXT, versions: { 'libc locale de_DE': '2.41' } };
   expect(planOf({ ...HEALTHY, reports: reports({ text }) })).toMatchObject({
     problems: [],
-    warnings: [expect.stringContaining(words)],
+    warnings: [expect.stringContaining('another C library')],
   });
 });

@@ -31,11 +31,7 @@ function contentsOf(dir: string): Record<string, string> {
   return Object.fromEntries(files.map((path) => [path, readFileSync(join(dir, path), 'utf8')]));
 }
 
-describe.each([
-  { manifestVersion: 1, isEarly: true },
-  { manifestVersion: 2, isEarly: true },
-  { manifestVersion: 2, isEarly: false },
-])('a transfer with %j', ({ manifestVersion, isEarly }) => {
+describe.each([{ isEarly: true }, { isEarly: false }])('a transfer with %j', ({ isEarly }) => {
   async function transfer(old: readonly string[], next: readonly string[], own: readonly string[]) {
     const root = mkdtempSync(join(tmpdir(), 'kornak-transfer-'));
     onTestFinished(() => rmSync(root, { recursive: true }));
@@ -57,7 +53,7 @@ describe.each([
       expect(name).toMatch(PART_NAME);
       return unseal(key, name, await sender.part(name));
     };
-    await receive(site, 18, fetch, { manifestVersion, early });
+    await receive(site, 18, fetch, early);
     expect(contentsOf(site.dataDir)).toEqual(before);
     return contentsOf(target.newDir);
   }
@@ -94,10 +90,8 @@ test.each(['/etc/x', '../x', 'base/../../x', 'base//x', ''])('a manifest with th
   const changes = [
     { directories: [path] },
     { files: [[path, 1]] },
-    { version: 1, relations: [[path, 'base/1/2']] },
     { relations: [{ from: path, to: 'base/1', old: [], new: [] }] },
     { relations: [{ from: 'base/1', to: path, old: [], new: [] }] },
-    { version: 1, relations: [['base/1/2', path]] },
   ];
   expect(changes.filter((change) => MANIFEST.safeParse({ ...EMPTY, ...change }).success)).toEqual([]);
 });

@@ -6,7 +6,6 @@ import type { Member } from '../../../core/model/cluster.ts';
 import type { Lsn } from '../../../core/model/lsn.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
-import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { historyFileName } from '../../../postgres/access/formats/history-file.ts';
@@ -73,25 +72,21 @@ export async function fill(
     for (let files = rest(); files.some((name) => lacking.get(member.name)?.has(name) !== true); files = rest()) {
       for (const name of await ask(setup, member, files)) filled.add(name);
       if (rest().length < files.length) continue;
-      // Kornak 0.2 also leaves out the files that it has not replayed yet.
-      if (recordAt(setup.context.keys, `members/${member.name}`)?.answers_wanted)
-        lacking.set(member.name, new Set(files));
+      lacking.set(member.name, new Set(files));
       return;
     }
   };
   const unanswered: Problem[] = [];
   for (const member of runningReplicas(setup))
     await drain(member).catch((error: unknown) => {
-      const { code, message: detail } = featureProblem('backup', error);
-      // Kornak 0.1 keeps no WAL for this.
-      if (code !== HOST_ERRORS.unsupported.code)
-        unanswered.push(BACKUP_ERRORS.walNotSupplied({ member: member.name, detail }));
+      const detail = featureProblem('backup', error).message;
+      unanswered.push(BACKUP_ERRORS.walNotSupplied({ member: member.name, detail }));
     });
   return { filled: [...filled].toSorted(), unanswered: rest().length === 0 ? [] : unanswered };
 }
 
 function runningReplicas({ context, name: repo }: Setup): readonly Member[] {
-  // Kornak 0.3 would archive the files into the first repository.
+  // A member's own file may lack the second repository.
   const knowsRepository = (name: string): boolean =>
     repo === 'first' || recordAt(context.keys, `members/${name}`) !== undefined;
   return (context.cluster().view?.members ?? []).filter(
@@ -105,13 +100,13 @@ function runningReplicas({ context, name: repo }: Setup): readonly Member[] {
 
 async function ask(setup: Setup, member: Member, files: readonly string[]): Promise<readonly string[]> {
   const { context } = setup;
-  const call = { ...BACKUP_API.replicaArchive, body: { files, ...setup.selector }, budgetMs: ANSWER_MS };
+  const call = { ...BACKUP_API.replicaArchive, body: { files, repo: setup.name }, budgetMs: ANSWER_MS };
   try {
     return await callFeature(context, member, call);
   } catch (error) {
     // The agent has refused it, and not the feature.
     const isDenied = featureProblem('backup', error).code === CTL_ERRORS.memberRefused.code;
-    if (!isDenied || recordAt(context.keys, `members/${member.name}`)?.answers_wanted !== true) throw error;
+    if (!isDenied || recordAt(context.keys, `members/${member.name}`) === undefined) throw error;
     return askThroughEtcd(setup, member.name, files);
   }
 }

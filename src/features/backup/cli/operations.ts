@@ -118,13 +118,11 @@ export function runOperation<Name extends OperationName>(
   });
 }
 
-/** Leaves out what was not given, because older members refuse the fields that they do not know. */
 function bodyOf(flags: OperationFlags, now: Date): object {
-  const { type, member, label, name, keep, surplus } = flags;
+  const { repo, type, member, label, name, keep, surplus } = flags;
   const until = untilOf(flags.until, now);
   if (until !== undefined && (keep ?? name) === undefined)
     throw new WrongUsage(BACKUP_ERRORS.invalidRequest({ detail: '--until needs --keep' }));
-  const repo = flags.repo === 'second' ? flags.repo : undefined;
   const keeping = keep === undefined ? { name, until, surplus } : { keep: { name: keep, until } };
   return { repo, type, member, label, dry_run: flags.dryRun, start_over: flags.startOver, ...keeping };
 }

@@ -4,7 +4,6 @@ import type { Member } from '../../../core/model/cluster.ts';
 import { endDryRun } from '../../../ctl/confirm-plan.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { timeToText } from '../../../ctl/typed-time.ts';
-import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { BackupPlan } from '../../repository/status.ts';
 import { BACKUP_API } from '../api.ts';
@@ -49,8 +48,7 @@ export async function announceExpiry(session: Session, leader: Member, flags: Op
   } catch (error) {
     if (!(error instanceof KornakError)) throw error;
     const { code, message } = error.problem;
-    // Kornak 0.4 lacks the route, and the backup itself reports what is wrong with the repository.
-    if (code !== HOST_ERRORS.noRoute.code && !code.startsWith('KN01'))
-      terminal.talk(`Warning: could not find out which backups will expire: ${message}`);
+    // The backup itself reports what is wrong with the repository.
+    if (!code.startsWith('KN01')) terminal.talk(`Warning: could not find out which backups will expire: ${message}`);
   }
 }

@@ -95,7 +95,7 @@ export class Announcer {
     this.#report('archive.gap', gap && BACKUP_ERRORS.walMissing({ detail: gapToText(gap) }));
   }
 
-  /** Patroni and older versions of Kornak ignore kornak.backup. The primary reports them, or the replicas if one of them leads. */
+  /** Patroni ignores kornak.backup. The primary reports such a member, or the replicas do if it leads. */
   #reportSilentMember(): void {
     const { context, isPrimary } = this.#setup;
     const member = possibleLeaders(context)

@@ -72,11 +72,6 @@ export class Setup {
     return hasSecond(this.feature.settings());
   }
 
-  /** Selects this repository in a request to another member. Kornak 0.2 refuses unknown fields. */
-  get selector(): { readonly repo?: RepositoryName } {
-    return this.name === 'first' ? {} : { repo: this.name };
-  }
-
   get isPrimary(): boolean {
     return this.member.status()?.isPrimary === true;
   }

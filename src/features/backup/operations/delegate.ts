@@ -61,7 +61,7 @@ export async function runOnReplica<Result>(
   const { id } = operation.task;
   await putRecord(keys, 'operation', { kind, member: name, task: id });
   try {
-    return await startAndFollow(operation, replica, call, { ...call.body, ...operation.setup.selector });
+    return await startAndFollow(operation, replica, call, { ...call.body, repo: operation.setup.name });
   } finally {
     await keys
       .update('operation', (value) => (value?.['task'] === id ? undefined : value))

@@ -118,7 +118,7 @@ export function surplusProblem({ setup: { context, state }, watcher: { inspectio
   return hasMarks && labels.length > 0 ? BACKUP_ERRORS.offlineBackups({ labels: labels.join(', ') }) : undefined;
 }
 
-/** A clone has no operation record on Kornak 0.2, or while its feature host is down. */
+/** A clone has no operation record while its feature host is down. */
 function cloningMember(context: BackupContext): string | undefined {
   if (!context.settings().clonesReplicas) return undefined;
   return context.cluster().view?.members.find(({ data }) => data.state === 'creating replica')?.name;

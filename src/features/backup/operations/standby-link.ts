@@ -67,7 +67,7 @@ export async function withServer<T>(
   const [host, { port }] = [leaderHost(setup), context.settings()];
   const [certificate, peer] = await Promise.all([
     newIdentity(setup, 'kornak-primary', host),
-    callFeature(context, replica, { ...BACKUP_API.replicaCertificate, params: setup.selector }),
+    callFeature(context, replica, { ...BACKUP_API.replicaCertificate, params: { repo: setup.name } }),
     assertFree(host, port),
   ]).catch((error: unknown) => {
     throw new KornakError(BACKUP_ERRORS.replicaUnusable({ member: replica.name, detail: reasonOf(error) }));

@@ -120,8 +120,7 @@ export function startOnReplica(service: Service, kind: JobKind, parent: string, 
 
 function isDelegated(context: BackupContext, parent: string): boolean {
   const delegation = recordAt(context.keys, 'operation');
-  // A primary with Kornak 0.2 has no operation record.
-  const state = context.operations.list().find(({ id }) => id === parent)?.state ?? 'running';
+  const state = context.operations.list().find(({ id }) => id === parent)?.state;
   return (
     state === 'running' && delegation?.task === parent && delegation.member === context.cluster().view?.leader?.name
   );

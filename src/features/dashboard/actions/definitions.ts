@@ -270,7 +270,7 @@ function backup(type: BackupType, { cluster, view, client }: ActionFacts): Plann
         ],
       };
     },
-    // The leader owns the record. Its task is followed as well, because Kornak 0.2 writes none.
+    // The leader owns the record. Its task stands in for that, so the page need not wait for etcd.
     async run({ observer, onChange, requestedBy = '' }) {
       const started = await callFeature(client, member, { ...BACKUP_API.create, body: { type } });
       const onTask = (task: TaskRecord): void =>

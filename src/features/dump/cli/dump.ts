@@ -119,24 +119,20 @@ async function runList(named: string | undefined, flags: ListFlags, session: Ses
   );
 }
 
-/** An older member refuses a field that it does not know. */
 function requestOf(flags: RestoreFlags): DumpRestoreRequest {
-  const {
-    member: _,
-    json: __,
-    dryRun: ___,
-    force: ____,
-    mask: _____,
-    revive,
-    allowAdministered,
-    excludeObject,
-    ...request
-  } = flags;
+  const { dump, file, database, table, as, owner, replace, roles, revive } = flags;
   return {
-    ...request,
-    ...(revive.length > 0 && { revive: [...revive] }),
-    ...(excludeObject.length > 0 && { exclude_objects: [...excludeObject] }),
-    ...(allowAdministered === true && { allow_administered: true }),
+    dump,
+    file,
+    database,
+    table,
+    as,
+    owner,
+    replace,
+    roles,
+    revive: revive.length > 0 ? [...revive] : undefined,
+    exclude_objects: [...flags.excludeObject],
+    allow_administered: flags.allowAdministered,
   };
 }
 

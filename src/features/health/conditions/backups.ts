@@ -212,14 +212,9 @@ function ofSecond({ summary, topic, fix, commands, ...rest }: Symptom): Symptom 
   };
 }
 
-/** A member with an older release gives hints that do not mention it. */
-function withClusterFile(fix: string): string {
-  return fix.includes('cluster file') ? fix : `${fix} Change backup settings only in the cluster file.`;
-}
-
 function explainedIn(
   backup: BackupStatus,
-  { cluster, isFromSetup }: Snapshot,
+  { cluster }: Snapshot,
   find: (status: BackupStatus) => Found | undefined,
 ): Symptoms {
   return find(backup)?.map(({ problem, hint = problem?.hint ?? '', ...symptom }) => {
@@ -236,7 +231,7 @@ function explainedIn(
         `${backup.member} reports ${code}`,
         `last usable backup: ${backup.last_backup?.finished_at ?? 'none'}`,
       ],
-      fix: isFromSetup === true ? withClusterFile(sentence(hint)) : sentence(hint),
+      fix: sentence(hint),
       commands: [
         ...(HAS_STEPS.some((it) => it.code === code) ? commandsIn(hint, cluster) : []),
         ctl('backup', 'status', cluster),
@@ -306,7 +301,7 @@ function cannotArchive(
   return [{ summary, problem: own ?? problem, causes: [`member_down/${name}`], graceMs }];
 }
 
-/** Before 0.5, a member reports a repository that times out as unreachable. */
+/** A repository that does not answer can be slow for one member, and unreachable for another. */
 function kindOf(code: string | undefined): string | undefined {
   return code === BACKUP_ERRORS.repositorySlow.code ? BACKUP_ERRORS.repositoryUnreachable.code : code;
 }

@@ -22,8 +22,6 @@ export const STEP_PLANS = {
   cleanup: ["Look for writes at the source since the finish, then drop the import's slot and publication there."],
 };
 
-const OLD_PRIMARY = "Warning: the primary runs Kornak 0.6, which does not check all of the source's data.";
-
 function pauseLines({ unreplicated_bytes: bytes = 0 }: ImportStatus): readonly string[] {
   if (bytes === 0) return [];
   return [
@@ -32,12 +30,7 @@ function pauseLines({ unreplicated_bytes: bytes = 0 }: ImportStatus): readonly s
 }
 
 export function stepPlan(step: keyof typeof STEP_PLANS, status: ImportStatus): readonly string[] {
-  if (step !== 'finish') return STEP_PLANS[step];
-  if (status.has_full_check === true) return [...STEP_PLANS.finish, ...pauseLines(status)];
-  return [
-    'Make the source database read-only, end its sessions, and put the database into service here.',
-    `${OLD_PRIMARY} Nor does it keep clients out of the source. Update the cluster first.`,
-  ];
+  return step === 'finish' ? [...STEP_PLANS.finish, ...pauseLines(status)] : STEP_PLANS[step];
 }
 
 const NEXT_OPTION = {
@@ -92,7 +85,6 @@ export function statusLines(status: ImportStatus): readonly string[] {
 
 /** Says that the copy matches only if all of it was compared, and nothing is missing. */
 function comparisonLines({ tables, rows, sequences = 0, unequal }: Compared, isComplete: boolean): readonly string[] {
-  if (unequal === undefined) return [`Equal to the source: tables ${tables}, rows ${rows}.`, OLD_PRIMARY];
   const views = unequal.filter((it) => it.state === 'refreshed' && (it.rows !== 0 || it.source_rows === 0));
   const others = unequal.filter((it) => !views.includes(it));
   const counts = `tables ${tables}, rows ${rows}${sequences === 0 ? '' : `, sequences ${sequences}`}`;

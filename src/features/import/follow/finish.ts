@@ -137,7 +137,7 @@ async function rollBack(copy: Copy, record: ImportRecord, control: Query, cause:
   }
   const following: ImportRecord = { ...record, phase: 'following', undoReadOnly: undefined, undoSteps: undefined };
   const state = await saveRecord(copy, following)
-    .then(() => atSource(copy, copy.request, (source) => followAgain(copy, following, source)))
+    .then(() => atSource(copy, copy.request, (source) => followAgain(copy, source)))
     .then(
       () => 'and the import follows it',
       (error: unknown) => `but the import may not follow it: ${errorText(error)}`,

@@ -68,8 +68,7 @@ export async function followPartitions(copy: Copy, record: ImportRecord, change:
     wanted.flatMap((name) => current.partitions?.[name]?.parent ?? []),
   );
   for (const names of chunksOf(wanted, TABLES_PER_DUMP)) await createPartitions(copy, names);
-  // Kornak 0.6 would take a new partition for a published one, and refuses this version.
-  return saveRecord(copy, { ...record, version: record.version === 1 ? 2 : record.version, signature: current });
+  return saveRecord(copy, { ...record, signature: current });
 }
 
 /** One statement drops many, because they can have foreign keys to each other. */

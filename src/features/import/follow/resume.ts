@@ -5,7 +5,7 @@ import { selectRow } from '../../query.ts';
 import type { StepRequest } from '../api.ts';
 import { forceRowSecurity } from '../copy/last-steps.ts';
 import type { Copy } from '../copy/tables.ts';
-import { type ImportRecord, saveRecord, wrongPhase } from '../record.ts';
+import { type ImportRecord, wrongPhase } from '../record.ts';
 import { atSource } from '../source/session.ts';
 import { changedObjects, readPartitionChange } from '../source/signature.ts';
 import { surveySource } from '../source/survey.ts';
@@ -35,36 +35,32 @@ export async function resume(target: Target, found: ImportRecord, step: StepRequ
   return atSource({ deadline: atMost(target.deadline, SURVEY_MS) }, request, async (source) => {
     const change = await readPartitionChange(source, found.signature);
     const copy = { ...target, request, survey: await surveySource(source, request), loader };
-    const { record, largeKeys } = await followAgain(copy, found, source);
+    const largeKeys = await followAgain(copy, source);
     await detachPartitions(copy, change.dropped);
     try {
       await catchUpPast(largeKeys, copy, source);
     } finally {
       await restoreKeys(copy, 'large');
     }
-    if (changedObjects(change).length === 0) return { copy, record };
+    if (changedObjects(change).length === 0) return { copy, record: found };
+    const record = await followPartitions(copy, found, change);
     // A new partition can bring a foreign key or forced row security.
-    return { copy, record: (await followAgain(copy, await followPartitions(copy, record, change), source)).record };
+    await followAgain(copy, source);
+    return { copy, record };
   });
 }
 
 /** Returns the foreign keys that can still stop a TRUNCATE. */
-export async function followAgain(
-  copy: Copy,
-  found: ImportRecord,
-  source: Query,
-): Promise<{ readonly record: ImportRecord; readonly largeKeys: readonly ForeignKey[] }> {
+export async function followAgain(copy: Copy, source: Query): Promise<readonly ForeignKey[]> {
   const { name } = copy.loader;
   const keys = await blockingKeys(copy, (await replicatedTables(copy, source)).keys());
-  // Kornak 0.6 would finish without the suspended keys, and refuses this version.
-  const record = keys.length > 0 && found.version === 1 ? await saveRecord(copy, { ...found, version: 2 }) : found;
   await suspendKeys(
     copy,
     keys.filter(({ isLarge }) => !isLarge),
   );
   await asOwner(copy, copy.loader, (here) => forceRowSecurity(here, copy.survey, false));
   await asSuperuser(copy, (query) => query(`ALTER SUBSCRIPTION ${name} ENABLE`), name);
-  return { record, largeKeys: keys.filter(({ isLarge }) => isLarge) };
+  return keys.filter(({ isLarge }) => isLarge);
 }
 
 /** Large keys take long to check again, so they are suspended only if the subscription keeps failing. */

@@ -144,7 +144,7 @@ function archiveNotes({ source, takesOverArchive }: Survey, request: RestoreRequ
     takesOverArchive &&
       "This cluster will continue the original's archive, and expire its backups. The original must never run again.",
     startsEmpty &&
-      'The cluster will archive into a new subdirectory of the bucket, which needs Kornak 0.6 on every member. Run "kornakctl backup create" after the restore.',
+      'The cluster will archive into a new subdirectory of the bucket. Run "kornakctl backup create" after the restore.',
   ];
 }
 

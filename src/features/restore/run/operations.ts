@@ -38,7 +38,6 @@ async function begin(
 ): Promise<Run> {
   const journal = { ...fresh, hadPrimary: host.member.status()?.leader !== undefined };
   const [earlier, run] = [await readRecord(host, 'journal'), unfinishedRestore(await readView(host))];
-  // A request that no record names would count as a running restore of version 0.2.0.
   await operation.confirm({ data: { run: journal.id } });
   await host.context.clusterStop({ id: journal.id }).announce(earlier?.id === undoes ? undefined : earlier?.id);
   await discardAbandoned(host, earlier, run);

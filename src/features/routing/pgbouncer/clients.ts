@@ -14,21 +14,20 @@ import { AdminConsole } from './console.ts';
 const QUESTION_KEY = 'pool-clients';
 const QUESTION = z.object({ id: z.string(), pids: z.array(z.number()) });
 const POOL_CLIENT = z.object({ pid: z.number(), user: z.string(), address: z.string(), router: z.string() });
-/** A server connection, with or without a client. Kornak 0.7 reports none. */
+/** A server connection, with or without a client. */
 const POOL_SERVER = POOL_CLIENT.omit({ address: true });
-/** A pool in which clients wait. Kornak 0.8 reports none. */
+/** A pool in which clients wait. */
 const WAITING_POOL = z.object({ user: z.string(), database: z.string() });
 const ANSWER = z.object({
   id: z.string(),
   clients: z.array(POOL_CLIENT),
-  servers: z.array(POOL_SERVER).default([]),
-  waiting: z.array(WAITING_POOL).default([]),
+  servers: z.array(POOL_SERVER),
+  waiting: z.array(WAITING_POOL),
 });
 export type WaitingPool = z.infer<typeof WAITING_POOL>;
 export type PoolServer = z.infer<typeof POOL_SERVER>;
 export type PoolClient = z.infer<typeof POOL_CLIENT>;
 
-/** Routers before version 0.4 never answer. */
 const ANSWER_MS = 1_000;
 const POLL_MS = 10;
 const WAITING_POOLS_MAX = 100;

@@ -167,14 +167,11 @@ function textProblems(findings: Findings): readonly Problem[] {
 
 function memberWarnings(findings: Findings): readonly string[] {
   return [...findings.reports]
-    .flatMap(([member, report]) => [
-      textDifferences(findings, report).some(isOfHost) &&
+    .filter(([, report]) => textDifferences(findings, report).some(isOfHost))
+    .map(
+      ([member]) =>
         `${member} has another C library than ${findings.primary}, so indexes on text may give wrong answers there.`,
-      report.text === undefined &&
-        report.problems.length === 0 &&
-        `${member} runs Kornak 0.3, which checks neither its access rules, locales, dictionaries nor restore_command, and does not protect its data from pg_dropcluster. Update Kornak there first.`,
-    ])
-    .filter((text) => text !== false);
+    );
 }
 
 function whyNotKept(view: ClusterView, members: readonly MemberPlan[], keep: string | undefined): string | undefined {

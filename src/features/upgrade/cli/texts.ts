@@ -9,10 +9,6 @@ const ACTIONS: Readonly<Record<MemberPlan['action'], string>> = {
   keep: 'replica, kept stopped on the old version',
 };
 
-const OLDER_PRIMARY =
-  'Warning: The primary runs Kornak 0.3, which makes fewer checks, rebuilds no index, and loses a PgBouncer lookup function ' +
-  'that a newer kornakctl has created. Update Kornak there first.';
-
 function memberLine({ name, action, reason }: MemberPlan): string {
   return `  ${name}: ${ACTIONS[action]}${reason === undefined ? '' : ` (${reason})`}`;
 }
@@ -31,7 +27,6 @@ export function planLines(cluster: string, plan: UpgradePlan): readonly string[]
     ...(members.some(({ action }) => action === 'keep')
       ? []
       : ['Without --keep, only a backup leads back once the new version has started.']),
-    ...(plan.affected === undefined ? [OLDER_PRIMARY] : []),
     ...warnings.map((warning) => `Warning: ${warning}`),
   ];
 }

@@ -1,11 +1,9 @@
 // What a replica needs in order to build the new directory: which of its own relations to link, and which files to fetch. Pure.
-import { posix } from 'node:path';
 import { z } from 'zod';
 
 /** Relative to the data directory. No part starts with a dot, so it cannot lead outside. */
 const PATH = z.string().regex(/^\w[\w.-]*(\/\w[\w.-]*)*$/);
 export const DATABASE_DIRECTORY = /^(base|pg_tblspc\/\d+\/PG_\w+)\/\d+$/;
-const RELATION = /^(base|pg_tblspc\/\d+\/PG_\w+)\/\d+\/\d+$/;
 const RELATION_FILE = /^([1-9]\d*)((?:_fsm|_vm|_init)?(?:\.\d+)?)$/;
 const NUMBERS = z.array(z.uint32());
 
@@ -20,7 +18,7 @@ const RELATION_GROUP = z
   .refine((group) => group.old.length === group.new.length);
 export type RelationGroup = z.infer<typeof RELATION_GROUP>;
 
-const COMPACT = z.object({
+export const MANIFEST = z.object({
   version: z.literal(2),
   /** Parents come first. */
   directories: z.array(PATH),
@@ -28,18 +26,7 @@ const COMPACT = z.object({
   relations: z.array(RELATION_GROUP),
   files: z.array(z.tuple([PATH, z.int().min(0)])),
 });
-export type Manifest = z.infer<typeof COMPACT>;
-
-/** Kornak 0.3 and 0.4 name the first file of each relation in the old directory, and in the new one. */
-const VERSION_1 = COMPACT.extend({
-  version: z.literal(1),
-  relations: z.array(z.tuple([z.string().regex(RELATION), z.string().regex(RELATION)])),
-});
-
-/** Accepts both versions. */
-export const MANIFEST = z
-  .discriminatedUnion('version', [COMPACT, VERSION_1])
-  .transform((manifest) => (manifest.version === 1 ? fromVersion1(manifest) : manifest));
+export type Manifest = z.infer<typeof MANIFEST>;
 
 /** A part of a file. */
 export interface Piece {
@@ -65,26 +52,6 @@ export function relationFileOf(name: string): { readonly number: number; readonl
 export function isSent(path: string, isDirectory: boolean, slots: readonly string[]): boolean {
   if (!isDirectory && !path.includes('/')) return path === 'PG_VERSION';
   return !NOT_SENT.test(path) || slots.some((name) => `${path}/`.startsWith(`pg_replslot/${name}/`));
-}
-
-export function toVersion1(manifest: Manifest): z.infer<typeof VERSION_1> {
-  const relations = manifest.relations.flatMap((group) =>
-    group.old.map((number, index): [string, string] => [`${group.from}/${number}`, `${group.to}/${group.new[index]}`]),
-  );
-  return { ...manifest, version: 1, relations };
-}
-
-function fromVersion1(manifest: z.infer<typeof VERSION_1>): Manifest {
-  const groups = new Map<string, RelationGroup>();
-  for (const [oldPath, newPath] of manifest.relations) {
-    const from = posix.dirname(oldPath);
-    const to = posix.dirname(newPath);
-    const group = groups.get(`${from} ${to}`) ?? { from, to, old: [], new: [] };
-    group.old.push(Number(posix.basename(oldPath)));
-    group.new.push(Number(posix.basename(newPath)));
-    groups.set(`${from} ${to}`, group);
-  }
-  return { ...manifest, version: 2, relations: [...groups.values()] };
 }
 
 /** Both sides cut the files in the same way, so a request names a number and never a path. */

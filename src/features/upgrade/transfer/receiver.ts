@@ -11,21 +11,14 @@ import { transferFailure } from './channel.ts';
 import { chunksOf, type Manifest, MANIFEST, type Piece } from './manifest.ts';
 import { createDirectory, type EarlyLinks, linkRelations, pruneEarlyLinks, type Target, targetOf } from './links.ts';
 
-interface ReceiveOptions {
-  /** The newest version that the primary offers. */
-  readonly manifestVersion?: number | undefined;
-  /** Without them, the new directory must not exist. */
-  readonly early?: EarlyLinks | undefined;
-}
-
-/** `fetch` returns an authenticated part. The result is not flushed to disk. */
+/** `fetch` returns an authenticated part. Without `early`, the new directory must not exist. The result is not flushed to disk. */
 export async function receive(
   site: Site,
   major: number,
   fetch: (name: string) => Promise<Buffer>,
-  { manifestVersion = 1, early }: ReceiveOptions = {},
+  early?: EarlyLinks,
 ): Promise<void> {
-  const manifest = parseManifest(await fetch(manifestVersion < 2 ? 'manifest' : 'manifest-2'), major);
+  const manifest = parseManifest(await fetch('manifest-2'), major);
   const target = await targetOf(site, major);
   if (early !== undefined) await pruneEarlyLinks(target, manifest, early);
   await createDirectories(target, manifest, new Set(early && ['', 'base', ...early.keys()]));

@@ -2,7 +2,7 @@
 import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { seal, transferFailure } from './channel.ts';
-import { chunksOf, type Manifest, type Piece, toVersion1 } from './manifest.ts';
+import { chunksOf, type Manifest, type Piece } from './manifest.ts';
 import type { VersionDirectory } from '../data/relation-files.ts';
 import { readManifest } from './listing.ts';
 
@@ -26,7 +26,7 @@ export class Sender {
     this.#offer = { dir: next.dir, manifest, chunks: chunksOf(manifest) };
   }
 
-  /** `name` is `probe`, `manifest-2`, `manifest` for version 1, or the number of a chunk. */
+  /** `name` is `probe`, `manifest-2` or the number of a chunk. */
   part(name: string): Promise<string> {
     const sealed = this.#cache.get(name) ?? seal(this.#key, name, this.#read(name));
     this.#cache.set(name, sealed);
@@ -38,7 +38,6 @@ export class Sender {
     const offer = this.#offer;
     if (name === 'probe') return Buffer.alloc(0);
     if (offer !== undefined && name === 'manifest-2') return Buffer.from(JSON.stringify(offer.manifest));
-    if (offer !== undefined && name === 'manifest') return Buffer.from(JSON.stringify(toVersion1(offer.manifest)));
     const pieces = offer?.chunks[Number(name)];
     if (offer === undefined || pieces === undefined) throw transferFailure('the primary has no such part');
     return Buffer.concat(pieces.map((piece) => readPiece(offer.dir, piece)));

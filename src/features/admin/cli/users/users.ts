@@ -65,12 +65,6 @@ export async function createUser(name: string, flags: CreateFlags, session: Sess
   const request = keepsPassword
     ? change
     : { ...change, verifier: scramVerifier(await readPassword(name, flags, session), existing?.salt) };
-  if (flags.createrole === true && existing?.attributes.includes('CREATEROLE') !== true) {
-    // A leader before 0.9 ignores the field, and would report success.
-    const { plan } = await channel(ADMIN_API.access, { change: request });
-    if (!plan.some((line) => line.includes(' CREATEROLE')))
-      throw new Refusal(ADMIN_ERRORS.invalidRequest({ field: 'canCreateRole' }));
-  }
   return run(request, channel, flags, session);
 }
 
