@@ -74,6 +74,7 @@ function recordedSlots(record: Partial<SlotRecord>): Change {
 export const CALM: WorkloadFacts = {
   connections: { limit: 100, used: 89, idle: 80, idle_in_transaction: 0, waiting_for_lock: 0, top_user: 'app' },
   fullest_limit: null,
+  lock_queues: [],
   lock_queue: null,
   oldest_transaction: null,
   longest_idle_transaction: null,
@@ -83,6 +84,17 @@ export const CALM: WorkloadFacts = {
   multixact_members_percent: 55,
   vacuum_holder: null,
   checksum_failures: [],
+};
+
+/** The part of an inspection that describes the host, with nothing to report. */
+export const PLAIN_HOST = {
+  is_from_setup: false,
+  alert_channels: 1,
+  platform: { distribution: null, node_version: '99.0.0' },
+  known_faults: [],
+  is_firewall_missing: false,
+  has_unprivileged_hooks: false,
+  fenced_hosts: [],
 };
 
 const inDays = (days: number): string => new Date(NOW_MS + days * 86_400_000).toISOString();
@@ -113,6 +125,8 @@ function measured(name: string, change: MemberChange): MemberSnapshot {
     slots: [],
     archiver: {},
     wal: wal(4),
+    has_imports: false,
+    has_temp_file_limit: true,
     ...change.postgres,
   };
   const facts: MemberFacts = {
@@ -154,7 +168,7 @@ function measured(name: string, change: MemberChange): MemberSnapshot {
       has_setup_etcd: false,
       inspection_copy: null,
       unmanaged_primaries: [],
-      alert_channels: 1,
+      ...PLAIN_HOST,
       ...change.inspection,
     },
     ...change.more,
@@ -396,7 +410,9 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   site_loss: sites('east', 'east', 'west'),
   connections_exhausted: load({ connections: { ...CALM.connections, used: 100 } }),
   connections_high: load({ connections: { ...CALM.connections, used: 90 } }),
-  lock_queue: load({ lock_queue: { waiting: 5, wait_seconds: 9, blocker: SESSION, is_blocker_prepared: false } }),
+  lock_queue: load({
+    lock_queues: [{ waiting: 5, wait_seconds: 9, seen_seconds: 9, blocker: SESSION, is_blocker_prepared: false }],
+  }),
   lock_table_filling: load({ lock_table: { used: 90, limit: 100, holder: SESSION, held: 80, held_advisory: 80 } }),
   idle_transaction: load({ longest_idle_transaction: SESSION }),
   long_transaction: load({ oldest_transaction: SESSION }),

@@ -202,6 +202,7 @@ export const NO_FINDINGS: DoctorReport = {
   status: 'ok',
   members: [],
   findings: [],
+  notes: [],
   skipped: [],
 };
 

@@ -12,6 +12,7 @@ export function sessionRow(
     pid,
     started_at: STARTED_AT,
     query_started_at: STARTED_AT,
+    transaction_started_at: STARTED_AT,
     backend_type: 'client backend',
     database: 'shop',
     user: 'app',
@@ -33,5 +34,6 @@ export function sessionRow(
 
 export function sessionList(...sessions: readonly ServerSession[]): SessionList {
   const counts = { max_connections: 100, total: 21, active: 2, idle_in_transaction: 1, waiting_for_lock: 2 };
-  return { member: 'pg1', taken_at: STARTED_AT, ...counts, omitted_count: 0, rows: blockingTree(sessions) };
+  const rows = blockingTree(sessions);
+  return { member: 'pg1', taken_at: STARTED_AT, ...counts, omitted_count: 0, rows, crowded_proxies: [] };
 }

@@ -88,7 +88,7 @@ export const USER_INFO = z.object({
   memberOf: z.array(z.string()),
   password: z.enum(['scram', 'md5', 'none']),
   salt: z.object({ iterations: z.number(), salt: z.string() }).optional(),
-  /** VALID UNTIL, judged by the server's clock. Kornak 0.11 sends none of the following fields. */
+  /** VALID UNTIL, judged by the server's clock. */
   expiry: z.object({ at: z.string(), hasPassed: z.boolean() }).optional(),
   connectionLimit: z.number().optional(),
   /** Those of ALTER ROLE … SET, with their secrets hidden. */

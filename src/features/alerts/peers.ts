@@ -44,7 +44,7 @@ export class Peers {
   }
 
   get sending(): readonly string[] {
-    return this.reports.flatMap(({ sending = [] }) => sending);
+    return this.reports.flatMap(({ sending }) => sending);
   }
 
   /** Members take turns in the order of their names. A machine without an agent comes last, because no member knows of it. */

@@ -16,17 +16,16 @@ export const REPORT = z.object({
       alert: z.enum(ALERT_NAMES),
       member: z.string(),
       summary: z.string(),
-      /** Kornak 0.9 ignores it. */
       hint: z.string().optional(),
       causes: listOf(z.string()).optional(),
     }),
   ),
   /** The ids of its channels. */
   channels: listOf(z.string()),
-  /** Kornak 0.5 lacks it. */
+  /** Absent while it is too early to say. */
   failingChannels: listOf(FAILING_CHANNEL).optional(),
-  /** The notifications that it is sending right now. Kornak 0.8 lacks it. */
-  sending: listOf(z.string()).optional(),
+  /** The notifications that it is sending right now. */
+  sending: listOf(z.string()),
   replicaLagBytes: z.number(),
   ledger: LEDGER,
 });
@@ -51,7 +50,7 @@ export async function fetchReport(
   const reply = await callApi({ method: 'GET', url, budgetMs });
   if (reply.kind !== 'answered') return { why: reply.why };
   const body = recordFromJson(reply.body);
-  // Patroni and Kornak 0.1 answer an unknown path with their status.
+  // Patroni answers an unknown path with its status.
   if (body?.['patroni'] !== undefined) return { why: 'it has no alerts', isUnsupported: true };
   return REPORT.safeParse(body).data ?? { why: `HTTP ${reply.status}` };
 }

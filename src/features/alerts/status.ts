@@ -32,7 +32,6 @@ export const HELD_BY = z.object({
 export type HeldBy = Shape<typeof HELD_BY>;
 
 export const PENDING_STATUS = ALERT_STATUS.pick({ alert: true, member: true, summary: true }).extend({
-  /** Kornak 0.2 sends none of the optional fields. */
   title: z.string().optional(),
   severity: z.enum(['critical', 'warning', 'info']).optional(),
   held_by: HELD_BY.optional(),

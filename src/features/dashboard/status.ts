@@ -5,9 +5,9 @@ import type { Shape } from '../../client/endpoint.ts';
 export const DASHBOARD_STATUS = z.object({
   /** The dashboard's address, or null if this member serves none. */
   url: z.string().nullable(),
-  /** Always true. Kornak 0.12 and older admitted viewers without a login if no users were configured. */
+  /** Always true, except on a member with the previous release. */
   login_required: z.boolean(),
-  /** Both are absent unless setup has configured them, and before Kornak 0.5. */
+  /** Both are absent unless setup has configured them. */
   virtual_ip: z.object({ address: z.string(), is_held: z.boolean() }).optional(),
   load_balancer: z.string().optional(),
   /** Why the dashboard is not served as configured. */

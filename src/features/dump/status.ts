@@ -52,7 +52,7 @@ export const DUMP_RESTORED = z.object({
   /** Null if a whole database was restored. */
   table: z.string().nullable(),
   created_roles: z.array(z.string()),
-  /** In the table with its partitions or children, or in all tables of the database. Kornak 0.2 sends neither field. */
+  /** In the table with its partitions or children, or in all tables of the database. */
   rows: z.number().optional(),
   notes: z.array(z.string()).optional(),
 });

@@ -32,7 +32,7 @@ export interface Condition {
   readonly isSentOnce?: true;
   /** No planned work can hold its alert back. */
   readonly isNeverHeld?: true;
-  /** Planned work that holds back this other alert holds it back too, even if an earlier release does that work. */
+  /** Planned work that holds back this other alert holds it back too. */
   readonly heldWith?: string;
   /** Setup causes it in any phase, and may hold it back for this long. */
   readonly heldBySetupMs?: number;

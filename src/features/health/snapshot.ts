@@ -99,7 +99,7 @@ export interface MemberSnapshot extends Partial<MemberProbe> {
   readonly startup?: StartupFacts | undefined;
   /** As in an inspection. `unknown` until the alerts have read etcd once. */
   readonly checksums?: readonly ChecksumRecord[] | 'unknown' | undefined;
-  /** It answered that it has no inspection to offer, as Patroni and Kornak 0.1 do. */
+  /** It answered that it has no inspection to offer, as Patroni does. */
   readonly isOlder?: boolean;
   /** The member's clock minus the observer's lies between these bounds. */
   readonly clock?: { readonly minMs: number; readonly maxMs: number } | undefined;
@@ -118,7 +118,7 @@ export const SKIPPED = z.object({ subject: z.string(), reason: z.string() });
 export type Skipped = Shape<typeof SKIPPED>;
 
 /** The reason for skipping checks that a member does not offer. */
-export const OLDER = 'it runs Patroni or an older version of Kornak';
+export const OLDER = 'it runs Patroni';
 
 /** The reason for leaving out databases. That is normal in a large cluster, so it is no warning. */
 export const PARTLY_READ = 'they could not be read in time; another run starts with them';
@@ -180,7 +180,7 @@ export function startupOf({ inspection, startup }: MemberSnapshot): StartupFacts
   return inspection ?? startup;
 }
 
-/** An older member does not report the newer thresholds. */
+/** A member with the previous release may not report every threshold. */
 export function limitsOf(snapshot: Snapshot, member: string): Thresholds {
   const own = memberIn(snapshot, member)?.inspection?.thresholds;
   return own ? { ...snapshot.limits, ...own } : snapshot.limits;

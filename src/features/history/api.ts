@@ -21,7 +21,7 @@ const MEMBER_LOAD = z.object({
   /** The period of the same length that ends where this one starts. */
   before: USAGE,
   texts: z.record(z.string(), z.string()),
-  /** The `shapeOf` the queries of both periods. Kornak 0.7 lacks it. */
+  /** The `shapeOf` the queries of both periods. */
   shapes: z.record(z.string(), z.string()).optional(),
   /** With the time of the active sessions by kind of wait, and that of the step's busiest queries. */
   points: z.array(

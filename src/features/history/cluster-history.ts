@@ -121,10 +121,7 @@ async function askAll<Body>(
   if (answers.length === 0 && first !== undefined) throw first;
   const notes = [
     ...(source.absent ?? []).map((name) => [name, 'it is down']),
-    ...[...failures].map(([name, error]) => [
-      name,
-      isUnsupported(error) ? 'it needs Kornak 0.7 or later' : error.problem.message,
-    ]),
+    ...[...failures].map(([name, error]) => [name, isUnsupported(error) ? 'it runs Patroni' : error.problem.message]),
   ].map(([name, why]) => `The history of ${name} is missing: ${why}.`);
   return { answers, notes };
 }

@@ -6,14 +6,14 @@ const ACTIVITY_COUNTERS = z.object({
   /** Commits and rollbacks in all databases since the statistics were reset. */
   transactions: z.number(),
   connections: z.number(),
-  /** Active sessions by wait event type, with `CPU` for none and `SyncRep` apart. Kornak 0.2 lacks this and the following fields. */
+  /** Active sessions by wait event type, with `CPU` for none and `SyncRep` apart. */
   waits: z.record(z.string(), z.number()).optional(),
   blocks_hit: z.number().optional(),
   blocks_fetched: z.number().optional(),
   checkpoint_bytes: z.number().optional(),
   /** On a primary: how long each synchronous standby took to flush recent WAL. */
   standby_flush_ms: z.record(z.string(), z.number()).optional(),
-  /** Kornak 0.6 lacks these three. Only a primary has a position. */
+  /** Only a primary has a position. */
   wal_position: z.number().nullish(),
   standby_lag_bytes: z.record(z.string(), z.number()).optional(),
   settings_loaded_at: z.string().optional(),
@@ -43,7 +43,7 @@ const HOST_COUNTERS = z.object({
 });
 export type HostCounters = Shape<typeof HOST_COUNTERS>;
 
-/** With `partial=true`, the activity is left out if PostgreSQL does not answer. Kornak 0.3 sends only the activity. */
+/** With `partial=true`, the activity is left out if PostgreSQL does not answer. */
 export const COUNTERS = ACTIVITY_COUNTERS.partial().extend(HOST_COUNTERS.shape).extend({
   /** On the member that runs the client probe: its successful commits, and the duration of the last one. */
   probe_commits: z.number().optional(),

@@ -31,7 +31,7 @@ export function loginFailure(endpoint: Endpoint, error: AttemptError, all: reado
   return failure('haproxy', PROBE_ERRORS.proxyFailed(error));
 }
 
-/** Blames the balancer, unless that port fails on every proxy host too. Released agents know no hop for it. */
+/** Blames the balancer, unless that port fails on every proxy host too. It has no hop of its own. */
 function balancerFailure({ kind }: Endpoint, error: AttemptError, all: readonly Tried[]): ProbeFailure {
   const targets = all.filter(({ endpoint }) => endpoint.kind === kind && !isSharedAddress(endpoint.host));
   const [first] = targets;

@@ -11,7 +11,7 @@ const LEASE_MS = 8_000;
 const TICK_MS = 500;
 /** A member that is less suited leaves a vacancy to the streaming replicas for this long. */
 const DEFER_MS = 3_000;
-/** It offers them the work again at growing intervals. They may still be starting, have the probe off, or run an earlier release. */
+/** It offers them the work again at growing intervals. They may still be starting, or have the probe off. */
 const OFFER_FIRST_MS = 15_000;
 const OFFER_MAX_MS = 600_000;
 const PASSWORD_RETRY_MS = 2_000;

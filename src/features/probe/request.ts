@@ -11,7 +11,7 @@ import type { ProbeRun, ProbeStatus, RunRequest } from './status.ts';
 
 const RUN_MS = 65_000;
 const STATUS_MS = 15_000;
-const OFF = new Set([PROBE_ERRORS.off.code, HOST_ERRORS.unsupported.code, HOST_ERRORS.noRoute.code]);
+const OFF = new Set([PROBE_ERRORS.off.code, HOST_ERRORS.unsupported.code]);
 
 export async function requestRun(
   client: Pick<Client, 'callApi'>,
@@ -23,7 +23,7 @@ export async function requestRun(
   return callFeature(client, leader, { ...PROBE_API.run, body, budgetMs: RUN_MS });
 }
 
-/** A member with an earlier release has no probe. */
+/** Patroni has no probe. */
 export function requestStatus(
   client: Pick<Client, 'callApi'>,
   member: Member,

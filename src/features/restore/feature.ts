@@ -12,7 +12,6 @@ import { checkVersion } from './versions.ts';
 
 const route = routesOf<Restorer>(({ detail }) => refused(409, RESTORE_ERRORS.usage({ reason: detail })));
 
-/** This is in the query, because members before 0.12.0 refuse an unknown field in the body. */
 const ASK = z.object({ ask: z.stringbool().default(false) });
 
 export const restoreFeature: Feature<'restore', Restorer> = {

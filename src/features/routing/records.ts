@@ -27,7 +27,7 @@ export interface Hold {
   readonly includesLogins?: boolean;
 }
 
-/** Starts with the kind, because agents before version 0.7 look for `online/pgbouncer`. */
+/** Starts with the kind, because the agent looks for `online/pgbouncer`. */
 export function proxyId({ kind, router, address }: ProxyIdentity): string {
   return [kind, router, address].map(encodeURIComponent).join(',');
 }

@@ -19,7 +19,7 @@ export type ClientGroup = Shape<typeof CLIENT_GROUP>;
 const PROXY_REPORT = z.object({
   /** The member that receives writes. Absent if there is none, or if PgBouncer connects through HAProxy. */
   writesTo: z.string().optional(),
-  /** The running primary that the router knew of, or empty text. Absent in Kornak 0.4, and where it has no bearing on the report. */
+  /** The running primary that the router knew of, or empty text. Absent where it has no bearing on the report. */
   knownPrimary: z.string().optional(),
   /** HAProxy: the cluster has a running primary, and it alone receives writes. */
   isReady: z.boolean().optional(),
@@ -49,7 +49,7 @@ const PROXY_REPORT = z.object({
   clientLimit: z.number().optional(),
   /** How much of it is used, rounded down to a multiple of 5. */
   clientsUsedPercent: z.number().optional(),
-  /** PgBouncer: present from 70% of the limit. Kornak 0.10 lacks it. */
+  /** PgBouncer: present from 70% of the limit. */
   largestClientGroup: CLIENT_GROUP.optional(),
   /** Why the proxy cannot be reached or updated. */
   problem: PROBLEM.optional(),

@@ -37,7 +37,7 @@ function session(seconds: number | null, state = 'active'): SessionFacts {
 }
 
 function queue(waiting: number, seconds: number, blocker: SessionFacts): Partial<WorkloadFacts> {
-  return { lock_queue: { waiting, wait_seconds: seconds, blocker, is_blocker_prepared: false } };
+  return { lock_queues: [{ waiting, wait_seconds: seconds, seen_seconds: 0, blocker, is_blocker_prepared: false }] };
 }
 
 function queues(...all: readonly [waiting: number, blocker: SessionFacts, seen?: number][]): Partial<WorkloadFacts> {

@@ -4,7 +4,7 @@ import type { Overview } from '../../../src/features/dashboard/protocol.ts';
 import { MockCluster } from '../../support/mock-cluster.ts';
 
 const ALERTS = { member: 'pg1', alerts: [], pending: [], resolved: [], silences: [], channels: [] };
-const DOCTOR = { cluster: 'shop', checked_at: '', status: 'ok', members: [], skipped: [] };
+const DOCTOR = { cluster: 'shop', checked_at: '', status: 'ok', members: [], notes: [], skipped: [] };
 const FINDING = {
   id: 'disk-full',
   fix: '',

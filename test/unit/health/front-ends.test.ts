@@ -249,7 +249,7 @@ test('the alert for failing requests has their beginning, and the command that e
     session: { member: 'a', pid: 7 },
   };
   const facts = { trends: { minutes: [], cores: 2, trouble } };
-  const workload = { lock_queues: [CAUSES.lock_queue.a?.workload?.lock_queue ?? []].flat() };
+  const workload = CAUSES.lock_queue.a?.workload;
   const { findings } = verdictOf(snapshotAfter({ a: { facts, workload } }), ['requests_failing']);
   expect(findings).toMatchObject([{ eventMs: trouble.since_ms, hint: expect.stringMatching(/^End it.*--pid 7"/) }]);
   expect(verdictOf(snapshotAfter({ a: { facts } })).findings[0]?.hint).not.toContain('--pid');

@@ -13,6 +13,7 @@ import { reportLines } from '../../../src/features/monitor/cli/print-report.ts';
 import { diagnose } from '../../../src/features/monitor/doctor/diagnose.ts';
 import { alertSettings } from '../../support/alert-builders.ts';
 import { at as lsn, configKey, member as memberKey, view } from '../../support/core-builders.ts';
+import { PLAIN_HOST } from '../../support/health-cases.ts';
 
 const PRIMARY = { state: 'running', role: 'master', xlog: { location: 100 }, replication: [{ application_name: 'b' }] };
 const REPLICA = { state: 'running', role: 'replica', xlog: { replayed_location: 100 } };
@@ -277,6 +278,7 @@ describe('a fix that runs SQL', () => {
       has_setup_etcd: false,
       inspection_copy: null,
       unmanaged_primaries: [],
+      ...PLAIN_HOST,
     },
   });
   const paused = (...members: readonly MemberSnapshot[]) =>

@@ -134,14 +134,14 @@ function heldIssue({ alert, title = alert, member, summary, held_by: holder }: P
   ];
 }
 
-export function findingsOf({ findings, notes = [], skipped }: DoctorReport): readonly Issue[] {
+export function findingsOf({ findings, notes, skipped }: DoctorReport): readonly Issue[] {
   // The alerts have their own note about channels. Support dates are left to doctor, because nothing on this page can change them.
   const shown = [
     ...findings,
     ...notes.filter(({ condition }) => condition !== 'no_alert_channel' && condition !== 'support_ended'),
   ];
   const found = nested(groupsOf(shown, subjectOf), (it) => ({
-    subject: it.condition && subjectOf(it),
+    subject: subjectOf(it),
     level: it.severity === 'notice' ? 'info' : it.severity,
     title: masked(it.summary),
     evidence: it.evidence.map(masked),

@@ -84,7 +84,7 @@ export function shownSessions(list: SessionList, role: Role): DatabaseSessions {
     waitingForLock: list.waiting_for_lock,
     omittedCount: list.omitted_count,
     rows: list.rows.map((row) => shownSession(row, list.member, role)),
-    crowdedProxies: (list.crowded_proxies ?? []).map(({ is_full: isFull, summary }) => ({
+    crowdedProxies: list.crowded_proxies.map(({ is_full: isFull, summary }) => ({
       level: isFull ? 'critical' : 'warning',
       text: summary,
     })),

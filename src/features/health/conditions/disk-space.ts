@@ -98,7 +98,7 @@ function reserveLines(bytes: number | undefined): readonly string[] {
 /** Names the archiver or a slot if it holds most of the WAL. */
 function walCause({ postgres }: MemberFacts, bytes: number): string {
   if (postgres === null) return '';
-  const waiting = postgres.archiver.waiting_files * (postgres.wal?.segment_bytes ?? 0);
+  const waiting = postgres.archiver.waiting_files * postgres.wal.segment_bytes;
   if (waiting > bytes / 2) return ` (${sizeText(waiting)} waits for the archive)`;
   const slot = postgres.slots.find((each) => (each.retained_bytes ?? 0) > bytes / 2);
   return slot === undefined ? '' : ` (slot ${slot.name} retains ${sizeText(slot.retained_bytes ?? 0)})`;
@@ -128,10 +128,9 @@ function droppedWal({ member, dropped_wal: dropped, clock_ms: nowMs }: MemberFac
 
 function missingLimits(snapshot: Snapshot): Symptoms {
   const config = snapshot.view?.config;
-  // Earlier releases do not report this, and have none of Kornak's own limits.
   const servers = inspected(snapshot)
     .map(({ facts }) => facts)
-    .filter(({ postgres }) => postgres?.has_temp_file_limit !== undefined);
+    .filter(({ postgres }) => postgres !== null);
   if (config?.raw === undefined || servers.length === 0) return [];
   const sizes = servers.flatMap(({ disks }) => disks.flatMap((it) => (it.uses.includes('data') ? it.total_bytes : [])));
   const isChosen =

@@ -10,7 +10,7 @@ export const IMPORT_CONDITIONS = {
     about: 'member',
     hint: 'run "kornakctl import" to see the next step, before retained WAL fills the disk of the source',
     detect: eachServer(({ postgres, imports }, _, { cluster }) => {
-      if (imports === undefined) return postgres === null || postgres.has_imports === true ? undefined : [];
+      if (imports === undefined) return postgres === null || postgres.has_imports ? undefined : [];
       return imports.flatMap((status) =>
         status.trouble === undefined ? [] : { summary: statusText(status), commands: [ctl('import', cluster)] },
       );

@@ -22,7 +22,7 @@ export const LOST_MACHINE_CONDITIONS = {
 } satisfies Conditions;
 
 export function fencedNames(snapshot: Snapshot): readonly string[] {
-  return [...new Set(inspected(snapshot).flatMap(({ fenced_hosts: names = [] }) => names))];
+  return [...new Set(inspected(snapshot).flatMap(({ fenced_hosts: names }) => names))];
 }
 
 export function fencedFix(names: readonly string[]): Fix {

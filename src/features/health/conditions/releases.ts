@@ -63,7 +63,7 @@ function outageOn({ name, key }: MemberSnapshot): string {
 }
 
 function releaseOf({ inspection }: MemberSnapshot): string | undefined {
-  return inspection?.platform?.distribution ?? undefined;
+  return inspection?.platform.distribution ?? undefined;
 }
 
 /** Only for Debian and Ubuntu. Other distributions change their version with every minor release. */

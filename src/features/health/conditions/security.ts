@@ -184,7 +184,7 @@ function hostsAdmitted(snapshot: Snapshot): readonly Symptom[] {
   const evidence = logins.map((login) => {
     const names = keys.flatMap(({ name }) => (fingerprints.get(name) === login ? [name] : [])).join(', ');
     return login === undefined
-      ? `${names}: Patroni, an older Kornak, other restapi settings, or no database password in the file`
+      ? `${names}: Patroni, other restapi settings, or no database password in the file`
       : `${names}: one derived login`;
   });
   return [{ summary, evidence, commands: [ctl('reload', snapshot.cluster)], ...bySetup(snapshot, RESTORE_FILES) }];

@@ -156,14 +156,13 @@ function statesOf({ waiting_for_lock: waiting, idle_in_transaction: open, idle }
  * a young blocker. WAL replay has no transaction.
  */
 function heldSeconds(queue: LockQueue, { oldest_prepared: prepared }: WorkloadFacts): number {
-  const { blocker, wait_seconds: waited, seen_seconds: seen = 0 } = queue;
+  const { blocker, wait_seconds: waited, seen_seconds: seen } = queue;
   if (blocker?.state === 'startup') return Math.max(waited, seen);
   return (queue.is_blocker_prepared ? prepared?.seconds : blocker?.transaction_seconds) ?? waited;
 }
 
 function lockQueue(member: string, workload: WorkloadFacts, limits: Thresholds): readonly SessionSymptom[] {
-  const queues = workload.lock_queues ?? (workload.lock_queue === null ? [] : [workload.lock_queue]);
-  const stuck = queues.filter((each) => 1000 * heldSeconds(each, workload) >= limits.lockQueueAgeMs);
+  const stuck = workload.lock_queues.filter((each) => 1000 * heldSeconds(each, workload) >= limits.lockQueueAgeMs);
   const [queue, count] = [stuck[0], stuck.reduce((sum, { waiting }) => sum + waiting, 0)];
   if (queue === undefined || count < limits.lockQueueSessions) return [];
   const { who, fix, culprit } = blockerOf(queue);

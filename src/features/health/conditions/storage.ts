@@ -262,7 +262,7 @@ function failingArchiver(own: MemberFacts, _: Thresholds, { cluster, backup }: S
   const { member, postgres } = own;
   if (postgres === null) return undefined;
   const { archiver } = postgres;
-  const waitingBytes = archiver.waiting_files * (postgres.wal?.segment_bytes ?? 0);
+  const waitingBytes = archiver.waiting_files * postgres.wal.segment_bytes;
   // A slow repository must page well before WAL is dropped, or the disk is full.
   const isFilling = archiver.waiting_files > BACKLOG_FILES_MIN && waitingBytes > walRoom(own) / 2;
   if (!archiver.is_failing && !isArchiverStalled(archiver) && !isFilling) return [];

@@ -42,7 +42,7 @@ export const SUPPORT_CONDITIONS = {
     detect: wholeCluster(({ members, isFromSetup }) => {
       const faults = new Set(members.flatMap(({ inspection }) => inspection?.known_faults ?? []));
       return [...faults].map((summary): Symptom => {
-        const users = members.filter(({ inspection }) => inspection?.known_faults?.includes(summary));
+        const users = members.filter(({ inspection }) => inspection?.known_faults.includes(summary));
         const evidence = [`it is installed on ${users.map(({ name }) => name).join(', ')}`];
         if (isFromSetup !== true) return { summary, evidence };
         const fix = 'Set apt.postgresql to true in the cluster file. Run the commands where you keep that file.';
@@ -77,7 +77,7 @@ function* softwareOf({ facts, inspection }: MemberSnapshot): Generator<Software>
     // A major version appears each autumn, and has its last release in the November five years later.
     yield { name: `PostgreSQL ${major}`, lastMonth: `${2012 + major}-11`, fix: 'Upgrade to a newer major version.' };
   }
-  if (inspection?.platform === undefined) return;
+  if (inspection === undefined) return;
   const { distribution, node_version: version } = inspection.platform;
   if (distribution !== null)
     yield {

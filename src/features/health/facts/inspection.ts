@@ -75,7 +75,7 @@ export type UnmanagedPrimary = Shape<typeof UNMANAGED_PRIMARY>;
 
 const INSPECTION = z.object({
   facts: MEMBER_FACTS,
-  /** From `kornak.alerts` as it applies to this member. Null while those settings are invalid. Older versions have fewer of them. */
+  /** From `kornak.alerts` as it applies to this member. Null while those settings are invalid. The previous release may have fewer of them. */
   thresholds: z.record(z.string(), z.number()).nullable(),
   agent_version: z.string(),
   /** The systemd unit that runs the agent, if any. */
@@ -94,46 +94,46 @@ const INSPECTION = z.object({
     .optional(),
   /** This host runs etcd as `kornakctl setup` installs it. */
   has_setup_etcd: z.boolean(),
-  /** `kornakctl setup` wrote the member's file. Kornak 0.3 lacks this and the next three fields. */
-  is_from_setup: z.boolean().optional(),
+  /** `kornakctl setup` wrote the member's file. */
+  is_from_setup: z.boolean(),
   /** The number of channels that this member sends notifications to. */
-  alert_channels: z.number().optional(),
+  alert_channels: z.number(),
   /** From the alerts, if they are configured. */
   roster: ROSTER.optional(),
   /** The addresses of recent members. */
   api_urls: z.record(z.string(), z.string()).optional(),
-  /** From the alerts. Kornak 0.5 lacks this and the next field. */
+  /** From the alerts. */
   failing_channels: z.array(FAILING_CHANNEL).optional(),
-  platform: PLATFORM.optional(),
-  /** Known faults of the host's pgBackRest and PgBouncer that can affect this cluster. Kornak 0.7 lacks this field. */
-  known_faults: z.array(z.string()).readonly().optional(),
+  platform: PLATFORM,
+  /** Known faults of the host's pgBackRest and PgBouncer that can affect this cluster. */
+  known_faults: z.array(z.string()).readonly(),
   /** `kornakctl setup` wrote firewall rules for this host, but the kernel does not have them. */
-  is_firewall_missing: z.boolean().optional(),
+  is_firewall_missing: z.boolean(),
   /** The agent is root, but runs its callbacks and hooks as postgres. */
-  has_unprivileged_hooks: z.boolean().optional(),
+  has_unprivileged_hooks: z.boolean(),
   /** On the primary: the databases in which other roles can use or replace PgBouncer's lookup function. */
   unsafe_lookups: z.object({ databases: z.array(z.string()), is_complete: z.boolean() }).optional(),
-  /** On the primary. Kornak 0.4 lacks it. */
+  /** On the primary. */
   unlogged_tables: UNLOGGED_TABLES.optional(),
-  /** On a primary with a PgBouncer. Kornak 0.7 lacks it. */
+  /** On a primary with a PgBouncer. */
   pooled_locks: z.array(POOLED_LOCK).optional(),
-  /** On the primary. Kornak 0.8 lacks it. */
+  /** On the primary. */
   logins: LOGIN_FACTS.optional(),
-  /** The machines that `setup recover` declared lost, and that this host fences. Kornak 0.4 lacks it. */
-  fenced_hosts: z.array(z.string()).optional(),
-  /** From ALTER SYSTEM. Null replaces a value that may be a secret. Kornak 0.5 lacks it. */
+  /** The machines that `setup recover` declared lost, and that this host fences. */
+  fenced_hosts: z.array(z.string()),
+  /** From ALTER SYSTEM. Null replaces a value that may be a secret. */
   altered_settings: z.record(z.string(), z.string().nullable()).optional(),
-  /** Why the load history cannot count the errors in a translated log. Kornak 0.10 lacks it. */
+  /** Why the load history cannot count the errors in a translated log. */
   unreadable_language: z.string().optional(),
   virtual_ip: VIRTUAL_IP_FACTS.optional(),
   /** The directory that `restore --inspect` created, if it exists. */
   inspection_copy: z.string().nullable(),
-  /** The checksum passes of all members. Kornak 0.5 lacks this and the next field. */
+  /** The checksum passes of all members. */
   checksums: z.array(CHECKSUM_RECORD).optional(),
   set_aside: z.array(SET_ASIDE_COPY).optional(),
-  /** In the data directory. Kornak 0.8 lacks it. */
+  /** In the data directory. */
   unreadable_files: z.array(z.string()).optional(),
-  /** In the data directory. Kornak 0.9 lacks it. */
+  /** In the data directory. */
   unwritable_directories: z.array(z.string()).optional(),
   /** The members whose agent does not answer, but whose PostgreSQL is running as a primary. */
   unmanaged_primaries: z.array(UNMANAGED_PRIMARY),

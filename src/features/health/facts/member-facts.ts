@@ -34,7 +34,7 @@ const DISK_FACTS = z.object({
   /** Both exclude the space that is reserved for root. */
   total_bytes: z.number(),
   free_bytes: z.number(),
-  /** Largest first. Until a disk is 70% full, it has only temporary files and the reserve. Kornak 0.6 lacks it. */
+  /** Largest first. Until a disk is 70% full, it has only temporary files and the reserve. */
   usage: z.array(SPACE_USER).optional(),
 });
 export type DiskFacts = Shape<typeof DISK_FACTS>;
@@ -45,7 +45,6 @@ const CERTIFICATE_FACTS = z.object({
   setting: z.string(),
   path: z.string(),
   subject: z.string(),
-  /** Kornak 0.5 lacks it. */
   valid_from: z.string().optional(),
   expires_at: z.string(),
 });
@@ -126,19 +125,16 @@ const POSTGRES_FACTS = z.object({
   receiver: RECEIVER_FACTS.nullable(),
   slots: z.array(SLOT_ROW),
   archiver: ARCHIVER_FACTS,
-  /** `max_wal_size`, and the size of the segments in pg_wal. Kornak 0.3 lacks it. */
-  wal: z
-    .object({
-      max_bytes: z.number(),
-      min_bytes: z.number().optional(),
-      size_bytes: z.number(),
-      segment_bytes: z.number(),
-    })
-    .optional(),
-  /** Whether it is a primary with an import that has not been cleaned up. Kornak 0.5 lacks it. */
-  has_imports: z.boolean().optional(),
-  /** Kornak 0.6 lacks it. */
-  has_temp_file_limit: z.boolean().optional(),
+  /** `max_wal_size`, and the size of the segments in pg_wal. */
+  wal: z.object({
+    max_bytes: z.number(),
+    min_bytes: z.number().optional(),
+    size_bytes: z.number(),
+    segment_bytes: z.number(),
+  }),
+  /** Whether it is a primary with an import that has not been cleaned up. */
+  has_imports: z.boolean(),
+  has_temp_file_limit: z.boolean(),
   /** The TLS files that the server uses, by parameter name. */
   tls_files: z.record(z.string(), z.string()),
 });
@@ -154,7 +150,7 @@ const CRASH = z.object({
   signal: z.number().optional(),
   exit_code: z.number().optional(),
   is_out_of_memory: z.boolean().optional(),
-  /** Without literal values. Kornak 0.6 lacks this and the next two fields. */
+  /** Without literal values. */
   statement: z.string().optional(),
   user: z.string().optional(),
   database: z.string().optional(),
@@ -166,9 +162,8 @@ export const MEMBER_FACTS = z
     /** The member's clock when the facts were complete, in milliseconds since 1970. */
     clock_ms: z.number(),
     disks: z.array(DISK_FACTS),
-    /** The last unarchived WAL that was dropped to save the disk. Kornak 0.6 lacks it. */
+    /** The last unarchived WAL that was dropped to save the disk. */
     dropped_wal: z.object({ file: z.string(), at_ms: z.number() }).nullish(),
-    /** Kornak 0.8 lacks it. */
     archive_backlog: BACKLOG_FACTS.optional(),
     certificates: z.array(CERTIFICATE_FACTS),
     /** The paths that are missing from `disks` and `certificates` because they could not be read. */
@@ -178,34 +173,34 @@ export const MEMBER_FACTS = z
     postgres_error: z.string().nullable(),
     /** Set if the reason is that this time limit ran out. */
     postgres_timeout_ms: z.number().optional(),
-    /** Set if PostgreSQL did not answer while its agent did not count it as running. Kornak 0.10 lacks it. */
+    /** Set if PostgreSQL did not answer while its agent did not count it as running. */
     was_down: z.literal(true).optional(),
     /** PostgreSQL refused the login because it has no free connection. */
     is_full: z.boolean().optional(),
-    /** Each is absent if it could not be read, and in Kornak 0.2. */
+    /** Each is absent if it could not be read. */
     workload: WORKLOAD_FACTS.optional(),
     collations: COLLATION_FACTS.optional(),
     outdated_programs: z.array(OUTDATED_PROGRAM).optional(),
-    /** Why new sessions of an outdated PostgreSQL cannot load libraries. Kornak 0.5 lacks this and the next two fields. */
+    /** Why new sessions of an outdated PostgreSQL cannot load libraries. */
     library_errors: z.array(z.string()).optional(),
     /** On a host that setup installed. */
     updates: UPDATE_FACTS.optional(),
     /** On a primary. */
     unsafe_subscriptions: z.array(SUBSCRIPTION).optional(),
-    /** On a primary, once it has enough readings to tell. Kornak 0.7 lacks it. */
+    /** On a primary, once it has enough readings to tell. */
     failing_subscriptions: z.array(FAILING_SUBSCRIPTION).optional(),
-    /** On a primary. Kornak 0.6 lacks this and the next field. */
+    /** On a primary. */
     schema: SCHEMA_FACTS.optional(),
     holders: HOLDER_FACTS.optional(),
-    /** The last crashes of PostgreSQL's processes, oldest first. Kornak 0.4 lacks it. */
+    /** The last crashes of PostgreSQL's processes, oldest first. */
     crashes: z.array(CRASH).optional(),
-    /** The suspended work of the whole cluster. Absent until etcd has answered, and in Kornak 0.7. */
+    /** The suspended work of the whole cluster. Absent until etcd has answered. */
     suspended_work: z.array(SUSPENDED_WORK).optional(),
-    /** The mistakes that would stop the next start. Absent if they are not known, and in Kornak 0.10. */
+    /** The mistakes that would stop the next start. Absent if they are not known. */
     broken_files: z.array(BROKEN_FILE).optional(),
     /** Absent without `postgres.has_imports`, and until their sources have been read. */
     imports: z.array(IMPORT_STATUS).optional(),
-    /** Absent while the load history is off, and in Kornak 0.6. */
+    /** Absent while the load history is off. */
     trends: TRENDS.optional(),
     /** Why `workload` or `collations` is absent although PostgreSQL answered. */
     query_errors: z.array(z.string()).optional(),

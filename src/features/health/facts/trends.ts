@@ -31,7 +31,7 @@ const TROUBLE = z.object({
   cause: z.string(),
   query: z.string().optional(),
   hint: z.string().optional(),
-  /** The kind of their error, and the session that blocks them. Kornak 0.9 lacks both. */
+  /** The kind of their error, and the session that blocks them. */
   error_kind: z.string().optional(),
   session: z.object({ member: z.string(), pid: z.number() }).optional(),
   /** That period on the member's dashboard. */
@@ -82,11 +82,11 @@ export const TRENDS = z.object({
   ),
   cores: z.number(),
   growth: GROWTH.optional(),
-  /** Null on a replica, and until the leader has recorded a minute. Absent without trouble, and in Kornak 0.8. */
+  /** Null on a replica, and until the leader has recorded a minute. Absent without trouble. */
   trouble: TROUBLE.nullish(),
-  /** Null on a replica, and until the leader has seen the applications' work. Absent in Kornak 0.9. */
+  /** Null on a replica, and until the leader has seen the applications' work. */
   silences: z.array(SILENCE).nullish(),
-  /** Null in the same cases. Absent in Kornak 0.10. */
+  /** Null in the same cases. */
   breakages: z.array(BREAKAGE).nullish(),
 });
 export type Trends = Shape<typeof TRENDS>;

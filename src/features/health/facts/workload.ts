@@ -54,8 +54,8 @@ const LOCK_QUEUE = z.object({
   /** The session at the head of the queue. Null if it has just ended, or is a prepared transaction. */
   blocker: SESSION_FACTS.nullable(),
   is_blocker_prepared: z.boolean(),
-  /** How long this process has seen a queue behind that session. Kornak 0.8 lacks it. */
-  seen_seconds: z.number().optional(),
+  /** How long this process has seen a queue behind that session. */
+  seen_seconds: z.number(),
 });
 export type LockQueue = Shape<typeof LOCK_QUEUE>;
 
@@ -97,18 +97,18 @@ const CHECKSUM_FAILURES = z.object({
 });
 
 export const WORKLOAD_FACTS = z.object({
-  /** The commits that wait for a standby, and the start of the oldest statement. Null unless that one is stuck. Kornak 0.3 lacks it. */
+  /** The commits that wait for a standby, and the start of the oldest statement. Null unless that one is stuck. */
   blocked_commits: z.object({ count: z.number(), seconds: z.number(), since: z.string() }).nullish(),
-  /** The commits that wait, and for how long this process has seen the synchronous standbys confirm nothing. Kornak 0.8 lacks it. */
+  /** The commits that wait, and for how long this process has seen the synchronous standbys confirm nothing. */
   unconfirmed_commits: z.object({ count: z.number(), seconds: z.number() }).nullish(),
   connections: CONNECTION_FACTS,
   /** The CONNECTION LIMIT of a role or a database that is closest to being reached. */
   fullest_limit: CONNECTION_LIMIT.nullable(),
-  /** One for each blocker, the longest first. Kornak 0.8 lacks it. */
-  lock_queues: z.array(LOCK_QUEUE).optional(),
-  /** The first of those with waits of a second or more, with the waiters of them all. Kornak 0.8 reads only this. */
+  /** One for each blocker, the longest first. */
+  lock_queues: z.array(LOCK_QUEUE),
+  /** The first of those with waits of a second or more, with the waiters of them all. The previous release requires it. */
   lock_queue: LOCK_QUEUE.nullable(),
-  /** Null while it is less than half full. Kornak 0.6 lacks it. */
+  /** Null while it is less than half full. */
   lock_table: LOCK_TABLE.nullish(),
   /** Both leave out vacuum, index builds, backups and dumps. */
   oldest_transaction: SESSION_FACTS.nullable(),
@@ -289,11 +289,11 @@ const queueSightings = new Sightings();
 const commitSightings = new Sightings();
 
 interface Waits {
-  readonly lock_queues: readonly LockQueue[];
+  readonly lock_queues: readonly Omit<LockQueue, 'seen_seconds'>[];
   readonly commits: { readonly count: number; readonly confirmed: string } | null;
 }
 
-function blockerKey({ blocker }: LockQueue): string {
+function blockerKey({ blocker }: Pick<LockQueue, 'blocker'>): string {
   return String(blocker?.pid);
 }
 
@@ -319,7 +319,8 @@ export async function workloadFacts(
   place: RecordPlace,
   onError: (error: unknown) => void,
 ): Promise<WorkloadFacts> {
-  type Row = Omit<WorkloadFacts, 'checksum_failures' | 'lock_queue'> & Waits & { readonly checksums: string };
+  type Row = Omit<WorkloadFacts, 'checksum_failures' | 'lock_queue' | 'lock_queues'> &
+    Waits & { readonly checksums: string };
   const { checksums, commits, ...facts } = await selectRow<Row>(query, WORKLOAD);
   const waits = timedWaits({ ...facts, commits }, place);
   const damaged = await fromDisk(`checksums ${place.stateDir}`, () =>

@@ -9,7 +9,7 @@ import { hostCounters } from './host-counters.ts';
 import type { ActivityCounters, Counters } from '../counters-schema.ts';
 
 const SQL_MS = 3_000;
-/** The dashboards of Kornak 0.6 all ask within this time, and share one query. */
+/** Requests within this time share one query. */
 const SHARED_MS = 1_000;
 const DISKS_MS = 60_000;
 

@@ -51,7 +51,7 @@ export async function enableStatements(options: StatsOptions, session: Session):
   return 0;
 }
 
-/** Leaves out the members that run Patroni or an older Kornak. */
+/** Leaves out the members that run Patroni. */
 async function statesOf(members: readonly Member[], session: Session): Promise<readonly MemberStatements[]> {
   const states = members.map((member) =>
     callFeature(session, member, MONITOR_API.statements).catch((error: unknown) => {

@@ -7,7 +7,7 @@ export function reportLines({
   cluster,
   members,
   findings,
-  notes = [],
+  notes,
   skipped,
   sites = [],
 }: DoctorReport): readonly string[] {
@@ -25,13 +25,13 @@ export function reportLines({
 }
 
 function findingLines(
-  { id, condition = id, severity, summary, evidence, fix, commands }: Finding,
+  { condition, severity, summary, evidence, fix, commands }: Finding,
   consequences: readonly Finding[],
 ): readonly string[] {
   return [
     `${severity.toUpperCase()} ${condition}: ${summary}`,
     ...evidence.map((line) => `  - ${line}`),
-    ...consequences.map((each) => `  Consequence: ${each.summary} (${each.condition ?? each.id})`),
+    ...consequences.map((each) => `  Consequence: ${each.summary} (${each.condition})`),
     `  Fix: ${fix}`,
     ...commands.map((command) => `    ${command}`),
     '',

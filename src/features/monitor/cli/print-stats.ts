@@ -141,7 +141,7 @@ function liveRowColumns(style: Style): readonly Column<TableRow>[] {
   if (style === 'csv')
     return [
       ['Live rows', (row) => row.live_rows],
-      ['Live rows source', (row) => row.live_rows_source ?? 'counter'],
+      ['Live rows source', (row) => row.live_rows_source],
     ];
   return [['Live rows', liveRows]];
 }

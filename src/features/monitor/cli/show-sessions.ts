@@ -30,7 +30,7 @@ export function showSessions(options: SessionsOptions, session: Session): Promis
     (member) => fetchSessions(session, member, options),
     (list, style) => [
       `${list.total} of ${list.max_connections} connections: ${list.active} active (${list.waiting_for_lock} waiting for a lock), ${list.idle_in_transaction} idle in transaction`,
-      ...(list.crowded_proxies ?? []).map(({ summary }) => `${summary}.`),
+      ...list.crowded_proxies.map(({ summary }) => `${summary}.`),
       sessionTable(`${options.all === true ? 'Sessions' : 'Working sessions'} on ${list.member}`, list.rows, style),
       ...(list.omitted_count > 0 ? [`${list.omitted_count} more not shown; raise --limit to see them.`] : []),
       ...advice(cluster, list),

@@ -22,8 +22,8 @@ const SITE_LOSS: SchemaOf<SiteLoss> = z.object({
 const FINDING = z.object({
   /** Stable, such as `slot-abandoned`. The runbook lists them. */
   id: z.string(),
-  /** Its name in the catalog and in alerts. Kornak 0.3 lacks it. */
-  condition: z.string().optional(),
+  /** Its name in the catalog and in alerts. */
+  condition: z.string(),
   /** The finding that explains this one, as `condition/member`. */
   caused_by: z.string().optional(),
   severity: z.enum(SEVERITIES),
@@ -45,7 +45,7 @@ export const DOCTOR_REPORT = z.object({
   /** The most urgent cause first, each followed by its consequences. */
   findings: z.array(FINDING),
   /** About optional features that are off. They do not affect the status. */
-  notes: z.array(FINDING).optional(),
+  notes: z.array(FINDING),
   etcd: ETCD_QUORUM.optional(),
   skipped: z.array(SKIPPED),
   /** What the loss of each site would do. Absent unless the leader has a site. */
@@ -54,6 +54,6 @@ export const DOCTOR_REPORT = z.object({
 export type DoctorReport = Shape<typeof DOCTOR_REPORT>;
 
 /** What `caused_by` refers to. */
-export function subjectOf({ condition = '', member }: Finding): string {
+export function subjectOf({ condition, member }: Finding): string {
   return `${condition}/${isConditionName(condition) && CONDITIONS[condition].about === 'cluster' ? '' : (member ?? '')}`;
 }

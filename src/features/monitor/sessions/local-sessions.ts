@@ -65,7 +65,7 @@ export async function listSessions(
   member: LocalMember,
   filter: SessionFilter,
   pool?: PoolClients,
-): Promise<SessionList> {
+): Promise<Omit<SessionList, 'crowded_proxies'>> {
   const server = serverOf(member, { mayUseWalSender: true });
   if (filter.database !== undefined) await databasesOf(server, filter.database);
   const { max, sessions } = await server.sql(readSessions);

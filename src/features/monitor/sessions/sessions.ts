@@ -11,7 +11,7 @@ const SERVER_SESSION = z.object({
   /** In UTC, with microseconds. Together with the pid, it identifies the session. */
   started_at: z.string().nullable(),
   query_started_at: z.string().nullable(),
-  transaction_started_at: z.string().nullish(),
+  transaction_started_at: z.string().nullable(),
   backend_type: z.string(),
   database: z.string().nullable(),
   user: z.string().nullable(),
@@ -55,8 +55,8 @@ export const SESSION_LIST = z.object({
   /** The sessions that match the filters, but are beyond the limit. */
   omitted_count: z.number(),
   rows: z.array(TREE_SESSION),
-  /** The proxies that are at or near their limit on clients. Kornak 0.10 lacks it. */
-  crowded_proxies: z.array(z.object({ is_full: z.boolean(), summary: z.string() })).optional(),
+  /** The proxies that are at or near their limit on clients. */
+  crowded_proxies: z.array(z.object({ is_full: z.boolean(), summary: z.string() })),
 });
 export type SessionList = Shape<typeof SESSION_LIST>;
 

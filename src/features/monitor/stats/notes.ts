@@ -11,7 +11,7 @@ export function liveRows(
   return source === 'estimate' ? `~${format(count)}` : count;
 }
 
-export function tableNotes({ rows, skipped, database_count: count = 0 }: StatsData['tables']): readonly string[] {
+export function tableNotes({ rows, skipped, database_count: count }: StatsData['tables']): readonly string[] {
   const late = skipped.filter((it) => it.is_out_of_time).map(({ database }) => database);
   const failed = skipped.filter((it) => it.is_out_of_time !== true);
   const sources = new Set(rows.map((row) => row.live_rows_source));

@@ -72,7 +72,7 @@ const QUERY_ROW = z.object({
   rows: z.number(),
   cache_hit_percent: z.number().nullable(),
   query: z.string().nullable(),
-  /** How many entries of pg_stat_statements the row adds up. The ID is that of the busiest. Kornak 0.7 lacks it. */
+  /** How many entries of pg_stat_statements the row adds up. The ID is that of the busiest. */
   variants: z.number().optional(),
 });
 export type QueryRow = Shape<typeof QUERY_ROW>;
@@ -85,7 +85,7 @@ const TABLE_ROW = z.object({
   total_bytes: z.number().nullable(),
   live_rows: z.number(),
   /** The counters are neither replicated nor restored. `estimate` is the planner's, and `unknown` means that it has none. */
-  live_rows_source: z.enum(['counter', 'estimate', 'unknown']).optional(),
+  live_rows_source: z.enum(['counter', 'estimate', 'unknown']),
   dead_rows: z.number(),
   inserted: z.number(),
   updated: z.number(),
@@ -112,7 +112,6 @@ const LOCK_ROW = z.object({
   query: z.string().nullable(),
 });
 
-/** Kornak 0.2 does not send the optional fields. */
 const STATS_DATA = z.object({
   replication: z.object({ receiver: RECEIVER_FACTS.nullable(), rows: z.array(REPLICATION_ROW) }),
   wal: WAL_STATS,
@@ -125,7 +124,7 @@ const STATS_DATA = z.object({
   }),
   tables: z.object({
     table_count: z.number(),
-    database_count: z.number().optional(),
+    database_count: z.number(),
     /** Databases that could not be read. */
     skipped: z.array(z.object({ database: z.string(), reason: z.string(), is_out_of_time: z.boolean().optional() })),
     rows: z.array(TABLE_ROW),

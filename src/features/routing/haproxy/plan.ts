@@ -59,7 +59,7 @@ export function healthCommands(situation: Situation): readonly string[] {
   const up = servers.filter(
     (server) => isReleased(server, situation) || (server === primary && shouldGoUp(server, situation)),
   );
-  // A router of Kornak 0.5 or earlier takes that server for a former primary.
+  // Logins cannot wait on a server that is marked as down.
   if (situation.loginWait?.server.isUp === false) up.push(situation.loginWait.server);
   const draining = servers.filter((it) =>
     down.includes(it) ? mayHaveLogins(it, situation) : isLeaderWithoutPostgres(it, situation),

@@ -94,7 +94,7 @@ export class PgbouncerDriver implements ProxyDriver {
       const isHolding = id !== undefined && (this.#pause?.leftMs ?? 0) > 0;
       if (isHolding) this.#context.wake(RETRY_MS);
       const hold = isHolding ? ({ id, state: 'failed' } as const) : undefined;
-      // Without preparedFor, the leader would take this for an older router, and not wait for it to prepare.
+      // Without preparedFor, the leader would not wait for this router to prepare.
       return { problem: routingProblem(error), hold, preparedFor: preparation.id };
     }
   }
