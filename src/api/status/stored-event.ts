@@ -1,6 +1,6 @@
 import type { StoredEvent } from '../../core/explain/failover-chain.ts';
 import { textField } from '../../core/layout/fields.ts';
-import { isRecord } from '../../core/basics/json-record.ts';
+import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 
 /** Sorted by time, without duplicates. Invalid entries are skipped, because etcd can hold anything. */
 export function storedEventsOf(lists: readonly (readonly unknown[])[]): readonly StoredEvent[] {
@@ -18,22 +18,28 @@ function eventFrom(value: unknown): StoredEvent | undefined {
   const wallMs = Date.parse(wallAt ?? '');
   if (kind === undefined || member === undefined || wallAt === undefined || Number.isNaN(wallMs)) return undefined;
   const evidence = value['evidence'];
+  const text = textField(value, 'text') ?? kind;
   return {
     kind,
     member,
     wallAt,
     wallMs,
     rule: textField(value, 'rule') ?? '?',
-    text: textField(value, 'text') ?? kind,
+    text,
     evidence: isRecord(evidence) ? evidence : {},
     code: textField(value, 'code'),
     hint: textField(value, 'hint'),
-    ...requestFrom(value['request']),
+    ...(isRecord(value['request']) ? requestFrom(value['request']) : requestIn(kind, text)),
   };
 }
 
-function requestFrom(value: unknown): Pick<StoredEvent, 'request'> {
-  if (!isRecord(value)) return {};
+function requestFrom(value: JsonRecord): Pick<StoredEvent, 'request'> {
   const [id, route] = [textField(value, 'id'), textField(value, 'route')];
   return id === undefined || route === undefined ? {} : { request: { id, route } };
+}
+
+/** Kornak 0.2 and older stored a request only as text, which the text of its response repeats before the status. */
+function requestIn(kind: string, text: string): Pick<StoredEvent, 'request'> {
+  const route = kind.startsWith('request.') ? /^[A-Z]+ \/[^\s:]*/.exec(text)?.[0] : undefined;
+  return route === undefined ? {} : { request: { id: text.replace(/: \d{3}\b.*/s, ''), route } };
 }

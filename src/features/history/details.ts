@@ -1,4 +1,4 @@
-// The evidence that a slice has besides its waits and queries. Kornak 0.7 recorded none, and ignores it.
+// The evidence that a slice has besides its waits and queries.
 import { z } from 'zod';
 import type { Series } from './model.ts';
 import { added, top } from './series.ts';
@@ -14,13 +14,13 @@ const NAMES_KEPT = {
   idle: 3,
   connected: 2,
   logins: 1,
-  /** The part of `active` that was spent in pg_sleep. Kornak 0.10 lacks it. */
+  /** The part of `active` that was spent in pg_sleep. */
   asleep: 3,
   /** The time of long pauses inside transactions, by `clientKey` and the last statement. */
   pauses: 1,
   /** The errors in PostgreSQL's log by kind. */
   errors: 5,
-  /** The frequent, well-known ones among them, by `detailKey(kind, message)`. Kornak 0.10 lacks it. */
+  /** The frequent, well-known ones among them, by `detailKey(kind, message)`. */
   messages: 2,
   /** The logins that PostgreSQL or PgBouncer refused, by `refusalKey`. They count among the errors too. */
   refusals: 2,
@@ -47,7 +47,7 @@ export type Count =
   | 'full_ms'
   /** The part of the idle time in transactions that was in long pauses. */
   | 'paused_ms'
-  /** The part of that in pauses of over a second, which no wait for a core explains. Kornak 0.9 lacks it. */
+  /** The part of that in pauses of over a second, which no wait for a core explains. */
   | 'long_paused_ms'
   /** The time of the applications' busy sessions, the part of it that served requests, and the part of that in waits for locks. */
   | 'client_ms'
@@ -55,7 +55,7 @@ export type Count =
   | 'blocked_ms'
   /** The number of calls of all statements. */
   | 'calls'
-  /** The time that `calls` covers, if pg_stat_statements was read. Kornak 0.8 lacks this, and the three above `calls`. */
+  /** The time that `calls` covers, if pg_stat_statements was read. */
   | 'calls_ms'
   /** The sum over the clients that waited in PgBouncer. Only the leader counts them. */
   | 'pool_ms'

@@ -30,7 +30,7 @@ const ERROR_KINDS = {
     hint: 'Look for a changed password, role or pg_hba.conf.',
     mayBeRoutine: true,
   },
-  // Only Kornak 0.8 counted these.
+  // Only in stored slices; see store/store.ts.
   unavailable: {
     pattern: /^the database system is /,
     reason: 'PostgreSQL was starting, stopping or recovering',

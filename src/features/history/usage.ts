@@ -22,7 +22,7 @@ const QUERY_USAGE = z.object({
   work: SERIES.optional(),
   /** Like `was`, for the blocks of a call. */
   was_blocks: z.number().optional(),
-  /** The part of `waits` that was in Kornak's own sessions. Kornak 0.8 lacks it. */
+  /** The part of `waits` that was in Kornak's own sessions. */
   own_ms: z.number().optional(),
 });
 export type QueryUsage = Shape<typeof QUERY_USAGE>;
@@ -67,7 +67,6 @@ export const USAGE = z
         held_ms: z.number().optional(),
       }),
     ),
-    /** Kornak 0.7 lacks these two. */
     details: DETAILS.optional(),
     snapshot: SNAPSHOT.optional(),
   })

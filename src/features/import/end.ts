@@ -30,7 +30,7 @@ async function visitSource<T>({ deadline }: Primary, { request }: ImportRecord, 
   }
 }
 
-/** Returns notes. Kornak 0.6 created a marker table, which stops the subscribers of a publication FOR ALL TABLES. */
+/** Returns notes. Dropping the marker table of a version 1 record stops the subscribers of a publication FOR ALL TABLES. */
 async function removeFromSource(primary: Primary, source: Query, name: string): Promise<readonly string[]> {
   const others = await source('select pubname from pg_publication, pg_namespace where puballtables and nspname = $1', [
     name,

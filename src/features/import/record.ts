@@ -13,10 +13,7 @@ import { asSuperuser, type Primary } from './target.ts';
 
 /** `name` also names the subscription, and the slot and the publication at the source. */
 export interface ImportRecord extends Staging {
-  /**
-   * Version 2 follows without a marker table at the source, and may have suspended foreign keys here. Version 3 admits the database's
-   * users only at the rename, which an earlier release would not do.
-   */
+  /** 3 for an import that follows its source, and 1 for a plain copy. See `currentForm` for the earlier meanings. */
   readonly version: 1 | 2 | 3;
   readonly phase: ImportStatus['phase'];
   /** It has the password only if the import follows the source. */
@@ -59,7 +56,20 @@ export async function readRecords(query: Query): Promise<readonly ImportRecord[]
   );
   const newer = records.find(({ version }) => version > 3);
   if (newer !== undefined) throw wrongPhase(newer.database, 'was started by a newer version of Kornak');
-  return records;
+  return records.map(currentForm);
+}
+
+/**
+ * What earlier releases stored:
+ * - Kornak 0.6 followed with version 1, and had a marker table at the source. Its finish recorded no `taken.compared`, and could skip an
+ *   unpublished table. Its URL has a plus sign for a space in `sslrootcert`.
+ * - Version 2 follows without that table, and admits the database's users before the rename.
+ * - The signature of Kornak 0.7 and older has neither `version` nor `partitions`.
+ * - Kornak 0.9 and older stored no `formerGroups`.
+ */
+function currentForm(record: ImportRecord): ImportRecord {
+  const { partitions = {} }: Partial<Signature> = record.signature;
+  return { ...record, signature: { ...record.signature, partitions } };
 }
 
 export async function writeRecord(query: Query, record: ImportRecord): Promise<void> {

@@ -1,4 +1,9 @@
 // The files in which a member records its restores. Each is written durably before the step that it announces.
+//
+// What earlier releases stored:
+// - Kornak 0.2: a journal has no `undone` or `extracted.isSeparate`, and the last switch no `system_id` or `leader_position`.
+// - Kornak 0.4 and older: no `extracted.bytes`.
+// - The inspection of Kornak 0.7 and older has no `tls`, and its copy accepts none. That of 0.8 and older has no `admits_users`.
 import { join } from 'node:path';
 import { z } from 'zod';
 import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
@@ -15,7 +20,7 @@ import { type Inspection, LAST_SWITCH, type LastSwitch } from './status.ts';
 /** A copy that has been extracted, and how to recover it. */
 export interface Extracted {
   readonly backup: string;
-  /** The size of the backup. Absent in journals before version 0.5.0. */
+  /** The size of the backup. */
   readonly bytes?: number;
   readonly systemId: string;
   readonly timeline: number;
@@ -30,7 +35,7 @@ export interface Extracted {
   readonly hasGap: boolean;
   /** An older backup is tried if the target is not found. */
   readonly hasFallback: boolean;
-  /** The original may keep running. Absent in journals of version 0.2.0. */
+  /** The original may keep running. */
   readonly isSeparate?: boolean;
   readonly archiveMoves?: readonly ArchiveMove[] | undefined;
   /** If replay passes this position, an earlier restore has discarded the target. */

@@ -74,9 +74,9 @@ export const INSPECTION = z.object({
   /** Only that account can connect here. It needs no password. */
   socket_dir: z.string(),
   data_dir: z.string(),
-  /** Whether its port accepts TLS. Members before 0.8 leave it out, and their copies have none. */
+  /** Whether its port accepts TLS. */
   tls: z.boolean().optional(),
-  /** False if only the superuser can log in, because the primary could not be asked. Members before 0.9 leave it out. */
+  /** False if only the superuser can log in, because the primary could not be asked. */
   admits_users: z.boolean().optional(),
   /** One for each database that is invalid in the copy. */
   notes: z.array(z.string()).optional(),
@@ -98,11 +98,9 @@ export const LAST_SWITCH = z.object({
   id: z.string(),
   at: z.string(),
   timeline: z.number(),
-  /** Absent in records of version 0.2.0. */
   system_id: z.string().optional(),
   /** The timeline that the cluster left. */
   previous_timeline: z.number().nullable(),
-  /** Absent in records of version 0.2.0. */
   leader_position: LEADER_POSITION.nullish(),
   /** The cluster's own WAL archive, if it was restored from a base backup. */
   wal_archive: z.string().optional(),

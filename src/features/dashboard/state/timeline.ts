@@ -65,21 +65,14 @@ export function alertEntries({ alerts, resolved, member }: AlertsStatus): readon
   });
 }
 
-function isAnswered(asked: StoredEvent, later: readonly StoredEvent[]): boolean {
-  if (asked.kind !== 'request.asked') return false;
-  const next = later.find((event) => isRequest(event) && event.member === asked.member && isSameRequest(asked, event));
+function isAnswered({ kind, member, request }: StoredEvent, later: readonly StoredEvent[]): boolean {
+  if (kind !== 'request.asked' || request === undefined) return false;
+  const next = later.find((event) => event.member === member && event.request?.id === request.id);
   return next?.kind === 'request.answered';
 }
 
-/** Kornak 0.2 and older stored no `request`. There, the text of a response starts with that of its request. */
-function isSameRequest({ request, text }: StoredEvent, other: StoredEvent): boolean {
-  if (request !== undefined) return other.request?.id === request.id;
-  return other.request === undefined && other.text.startsWith(text);
-}
-
-/** Kornak 0.2 and older stored the route only as the start of the text. */
-function asksForLeaderChange({ request, text }: StoredEvent): boolean {
-  return LEADER_ROUTES.some((route) => (request === undefined ? text.startsWith(route) : request.route === route));
+function asksForLeaderChange({ request }: StoredEvent): boolean {
+  return LEADER_ROUTES.includes(request?.route ?? '');
 }
 
 function isRequest({ kind }: StoredEvent): boolean {

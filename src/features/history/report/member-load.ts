@@ -81,7 +81,7 @@ function pointOf(slice: Slice): MemberLoad['points'][number] {
   };
 }
 
-/** The shape of a text that Kornak 0.7 stored, or that was seen only while it ran, is known if the text is complete. */
+/** A text can lack its shape, as when it was seen only while it ran. The shape is still known if the text is complete. */
 function shapeEntry({ key, text, shape }: QueryText): readonly (readonly [key: string, shape: string])[] {
   if (shape !== undefined) return [[key, shape]];
   return isCompleteQuery(text) ? [[key, shapeOf(text)]] : [];

@@ -11,7 +11,7 @@ export interface Totals {
   readonly activeMs: number;
   readonly statementMs: number;
   readonly calls: number;
-  /** False for a time that Kornak 0.7 has recorded. Of the details, that has only the queue in PgBouncer. */
+  /** False if the slices of that time lack the server's counters. The queue in PgBouncer is known anyway. */
   readonly hasDetails: boolean;
   readonly details: Details;
   readonly counts: Counts;
@@ -29,7 +29,7 @@ export function totalsOf(usages: readonly Usage[], ms: number, targetMs = ms): T
   const waits = scaled(usages.map((usage) => usage.waits));
   const callsOf = (usage: Usage): number =>
     Math.max(usage.details?.counts?.['calls'] ?? 0, sum(usage.queries.map(({ calls }) => calls)));
-  // A replica of an older release may lack the counters, unless much of the work was done there.
+  // A replica's slices may lack the counters, unless much of the work was done there.
   const counted = usages.filter((usage) => (usage.details?.counts?.['ms'] ?? 0) >= usage.sampled_ms / 2);
   return {
     ms: targetMs,

@@ -1,4 +1,10 @@
 // One member's history: slices at several resolutions, and the query texts, marks and sizes.
+//
+// What earlier releases stored stays until it expires. A figure that a slice lacks counts as 0.
+// - Kornak 0.7: no `details` or `snapshot` in a slice, and no `shape` of a text.
+// - Kornak 0.8: no `own_ms`, `client_ms`, `request_ms`, `blocked_ms` or `calls_ms`. Only it counted the error kind `unavailable`.
+// - Kornak 0.9: no `long_paused_ms`.
+// - Kornak 0.10: no `asleep` or `messages`.
 import { mergedSample } from '../charts.ts';
 import type { Mark, Period } from '../model.ts';
 import type { Sizes } from '../report/growth.ts';
@@ -12,7 +18,7 @@ export interface QueryText {
   readonly at: number;
   readonly key: string;
   readonly text: string;
-  /** From `shapeOf`, of the complete statement. Kornak 0.7 did not store it. */
+  /** From `shapeOf`, of the complete statement. */
   readonly shape?: string | undefined;
 }
 

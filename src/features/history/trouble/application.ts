@@ -15,7 +15,7 @@ const APPLICATION = z.object({
   /** Statements a second over about 15 minutes, and over about 30 s. */
   usual_work: z.number(),
   last_work: z.number(),
-  /** Refused logins a second that did not keep it from working. Only Kornak 0.10 reads this, and it lacks the fields with a default. */
+  /** Refused logins a second that did not keep it from working. The previous release requires it. Kornak 0.10 stored none of the fields with a default. */
   usual_refusals: z.number(),
   /** The same by `detailKey(user, reason)`, or `ANY_REASON`. */
   usual_by_reason: z.record(z.string(), z.number()).default({}),

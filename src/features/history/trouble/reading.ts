@@ -19,7 +19,7 @@ export const FIGURES = z.object({
   faults: z.number(),
   /** The applications' busy sessions, with jobs and reports. */
   clients: z.number(),
-  /** Those of them that were in pg_sleep. Kornak 0.10 lacks it. */
+  /** Those of them that were in pg_sleep. Kornak 0.10 did not store it. */
   sleepers: z.number().default(0),
   /** The requests that were in PostgreSQL or waited in PgBouncer. */
   requests: z.number(),

@@ -27,9 +27,9 @@ const STORED = z.object({
   version: z.literal(1),
   usual: USUAL,
   trouble_since_ms: z.number().optional(),
-  /** Kornak 0.9 lacks it. */
+  /** Kornak 0.9 did not store it. */
   applications: APPLICATIONS.optional(),
-  /** Kornak 0.10 lacks it. */
+  /** Kornak 0.10 did not store it. */
   failures: FAILURES.optional(),
 });
 const SAVE_EVERY_MS = 10 * MINUTE_MS;

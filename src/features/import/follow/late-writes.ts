@@ -66,7 +66,7 @@ export async function lateWrites(source: Query, record: ImportRecord): Promise<r
   ];
 }
 
-/** A finish by Kornak 0.6 could skip an unpublished table, and this is the last chance to say so. */
+/** A finish that recorded no comparison may have skipped an unpublished table, and this is the last chance to say so. */
 async function changedTables(
   source: Query,
   { name, request, signature, taken }: ImportRecord,

@@ -57,7 +57,7 @@ export async function followPartitions(copy: Copy, record: ImportRecord, change:
   // An interrupted attempt may have created some of the new ones, which are still empty.
   await dropPartitions(copy, [...dropped, ...added]);
   const depth = (name: string): number => {
-    const parent = current.partitions?.[name]?.parent;
+    const parent = current.partitions[name]?.parent;
     return parent === undefined ? 0 : 1 + depth(parent);
   };
   const wanted = added
@@ -65,7 +65,7 @@ export async function followPartitions(copy: Copy, record: ImportRecord, change:
     .toSorted((a, b) => depth(a) - depth(b));
   await emptyStaleDefaults(
     copy,
-    wanted.flatMap((name) => current.partitions?.[name]?.parent ?? []),
+    wanted.flatMap((name) => current.partitions[name]?.parent ?? []),
   );
   for (const names of chunksOf(wanted, TABLES_PER_DUMP)) await createPartitions(copy, names);
   return saveRecord(copy, { ...record, signature: current });

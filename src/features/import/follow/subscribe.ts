@@ -115,7 +115,7 @@ export async function awaitIdleSlot({ deadline }: Primary, source: Query, name: 
   if (isIdle === undefined) throw new Refusal(IMPORT_ERRORS.slotInUse({ slot: name }));
 }
 
-/** The statements that remove all that the import has created at the source. Each can be repeated. Only Kornak 0.6 created a table. */
+/** The statements that remove all that the import has created at the source. Each can be repeated. Only a record of version 1 has a marker table. */
 export function removalSql(name: string): readonly string[] {
   return [
     `SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '${name}'`,

@@ -62,7 +62,7 @@ function serverOf(text: string): { readonly host: string; readonly port: string 
   return { host: bracketed ?? name, port };
 }
 
-/** A plus sign means a space only to JDBC, and in the path that release 0.6.0 stored. */
+/** A plus sign means a space only to JDBC, and in an encoded path as a stored record can have it. */
 function parameterOf(text: string, isJdbc: boolean): Pair {
   const hasFormEncoding = isJdbc || text.startsWith('sslrootcert=%2F');
   const [name = '', ...value] = (hasFormEncoding ? text.replaceAll('+', ' ') : text).split('=');

@@ -7,13 +7,13 @@ import { namesText } from '../lists.ts';
 import { OWN_SCHEMAS } from './providers.ts';
 
 export interface Signature {
-  /** Kornak 0.7 wrote none. Its hash of a table changes with the partitions that a foreign key of it refers to. */
+  /** Without it, the hash of a table changes with the partitions that a foreign key of it refers to. */
   readonly version?: 2 | undefined;
   readonly omittedSchemas: readonly string[];
   /** A hash of each object's definition, by its name. */
   readonly hashes: Readonly<Record<string, string>>;
-  /** By name. Kornak 0.7 lacks it. */
-  readonly partitions?: Readonly<Record<string, { readonly oid: string; readonly parent: string }>>;
+  /** By name. */
+  readonly partitions: Readonly<Record<string, { readonly oid: string; readonly parent: string }>>;
 }
 
 /** How the source's schema differs from a signature. An import can follow partitions that are added or dropped. */
@@ -78,14 +78,14 @@ export async function readSignature(
 export async function readChange(source: Query, known: Signature): Promise<SchemaChange> {
   const current = await readSignature(source, known);
   const [before, now] = [known.hashes, current.hashes];
-  const knownOids = new Set(Object.values(known.partitions ?? {}).map(({ oid }) => oid));
+  const knownOids = new Set(Object.values(known.partitions).map(({ oid }) => oid));
   const isAdded = (name: string): boolean => {
-    const partition = current.partitions?.[name];
-    const isNameFree = !(name in before) || known.partitions?.[name] !== undefined;
+    const partition = current.partitions[name];
+    const isNameFree = !(name in before) || known.partitions[name] !== undefined;
     return partition !== undefined && isNameFree && partition.parent in now && !knownOids.has(partition.oid);
   };
   const isDropped = (name: string): boolean =>
-    known.partitions?.[name] !== undefined && (!(name in now) || isAdded(name));
+    known.partitions[name] !== undefined && (!(name in now) || isAdded(name));
   const names = Object.keys({ ...before, ...now });
   return {
     current,

@@ -26,7 +26,6 @@ export interface Staging {
   readonly owner: string;
   /** The group roles that were created for it. */
   readonly newRoles: readonly string[];
-  /** Missing in the records of Kornak 0.9 and older. */
   readonly formerGroups?: Destination['formerGroups'];
   /** Whether it takes the place of a database that has data. An import never does. */
   readonly replaces?: boolean;

@@ -21,7 +21,7 @@ export function leaderPositionIn({ last, term }: ClusterView): LeaderPosition | 
   return { member, timeline, lsn: lsnToText(last.value.lsn), is_final: final && member === name };
 }
 
-/** `undone` is undefined in a journal of version 0.2.0. Throws Refusal unless the data reaches the last leader's position. */
+/** Throws Refusal unless the data reaches the last leader's position. */
 export async function recoverKeptData(
   server: CopyServer,
   undone: LastSwitch | undefined,
@@ -65,7 +65,7 @@ function endOfCommits(position: LeaderPosition, pageBytes: bigint): Lsn {
   return lsn(end % pageBytes <= PAGE_HEADER_BYTES_MAX ? end - (end % pageBytes) : end);
 }
 
-/** Version 0.2.0 recorded only the timeline. A former replica takes all that the archive has of it. */
+/** If only the timeline was recorded, a former replica takes all that the archive has of it. */
 async function withoutPosition(server: CopyServer, undone: LastSwitch | undefined): Promise<Partial<Recovery>> {
   const timeline = undone?.previous_timeline ?? undefined;
   if (timeline === undefined || (await server.control()).control.state === 'shut down') return {};

@@ -81,7 +81,7 @@ export class IndexRebuild {
     this.#since = since;
   }
 
-  /** Undefined if no changes are recorded for this data, as after an upgrade by Kornak 0.3. */
+  /** Undefined if no changes are recorded for this data. */
   static async open(
     site: Site,
     systemId: string | undefined,

@@ -43,7 +43,7 @@ export async function undoUpgrade(
   const phase = 'stopping the cluster';
   operation.progress({ phase });
   await operation.confirm({ hold: holdFor('cluster stop') });
-  // An upgrade by Kornak 0.3 has not done this.
+  // The upgrade may not have done this.
   await tryKeepingOldBackups(host, true);
   await stop.announce();
   await stop.stop({
