@@ -108,18 +108,18 @@ export const RESTORE_ERRORS = {
   limitTooLow: defineError({
     code: 'KN0225',
     message: 'the restored data needs {setting} of at least {needed}, but {member} has {limit}',
-    hint: 'raise it with "kornakctl edit-config", and restore again; the cluster was not changed',
+    hint: 'raise it with "kornakctl edit-config", and restore again; the cluster keeps its data',
   }),
   keptDataBehind: defineError({
     code: 'KN0226',
     message:
       'cannot undo the restore without losing commits: {leader} had reached {lsn} on timeline {timeline}, but the data kept on {member} and the archive end earlier',
-    hint: 'make the missing WAL available in the archive and try again, or accept the loss with "kornakctl restore --latest --timeline {timeline}"; the cluster was not changed',
+    hint: 'make the missing WAL available in the archive and try again, or accept the loss with "kornakctl restore --latest --timeline {timeline}"; the cluster keeps its data',
   }),
   extractionStalled: defineError({
     code: 'KN0227',
     message: 'the extraction into {dir} made no progress for {duration}',
-    hint: 'check the storage of the backup and of that directory, and try again; the cluster was not changed',
+    hint: 'check the storage of the backup and of that directory, and try again; the cluster keeps its data',
   }),
   linkUnreadable: defineError({
     code: 'KN0228',
@@ -135,12 +135,12 @@ export const RESTORE_ERRORS = {
   backupDamaged: defineError({
     code: 'KN0230',
     message: 'could not extract backup {backup}: {detail}',
-    hint: 'if the backup is damaged, restore from another one; the cluster was not changed',
+    hint: 'if the backup is damaged, restore from another one; the cluster keeps its data',
   }),
   targetNotReached: defineError({
     code: 'KN0231',
     message: 'recovery did not reach {target}: {detail}',
-    hint: 'check the target and the archive, or use --latest; the cluster was not changed',
+    hint: 'check the target and the archive, or use --latest; the cluster keeps its data',
   }),
   serverFailed: defineError({
     code: 'KN0232',

@@ -83,10 +83,9 @@ async function awaitRelease(host: Host, { operation, stop }: Overwrite): Promise
     throw new Refusal(RESTORE_ERRORS.cannotOverwrite({ member, reason: `timed out waiting for ${awaited}` }));
 }
 
-/** Corrects the hint of a failure that came after the data was deleted. */
+/** For a failure that came after this member's data was deleted. */
 export function withOverwriteHint({ context }: Host, error: unknown): unknown {
   if (!(error instanceof KornakError) || context.signal.aborted) return error;
-  const remedy = error.problem.hint.replace('; the cluster was not changed', '');
-  const hint = `${remedy}; ${context.name} was overwritten and will be cloned again, and the other members keep their data`;
+  const hint = `${error.problem.hint}; ${context.name} was overwritten, and will be cloned again from the members that still have the data`;
   return new Refusal({ ...error.problem, hint }, { cause: error });
 }
