@@ -1,10 +1,12 @@
 // Generates docs/reference/errors.md from the error catalog.
 import { ERROR_AREAS } from '../src/errors/catalog.ts';
+import { REPOSITORY_WORDS } from '../src/errors/features/repository-error.ts';
+import { fill } from '../src/errors/problem.ts';
 import { SETUP_HINTS } from '../src/errors/setup-hints.ts';
 import { table } from './generated.mjs';
 
 const cell = (text) =>
-  text
+  fill(text, REPOSITORY_WORDS.first)
     .replaceAll(/\{(\w+)\}/g, (_, name) => name.replaceAll(/[A-Z]/g, '_$&').toUpperCase())
     .replaceAll(/[|<*]/g, '\\$&')
     .replaceAll('\n', ' ');

@@ -22,7 +22,7 @@ export interface ErrorTemplate<Message extends string = string, Hint extends str
   readonly isPatroniText?: true;
 }
 
-type Placeholders<Text extends string> = Text extends `${string}{${infer Name}}${infer Rest}`
+export type Placeholders<Text extends string> = Text extends `${string}{${infer Name}}${infer Rest}`
   ? Name | Placeholders<Rest>
   : never;
 
@@ -41,7 +41,7 @@ export interface ErrorDefinition<Name extends string = never> {
 const NAMES = /^((name|database|role|table|slot|extension|object)s?|user|owner|newName|oldName)$/;
 
 /** Values are inserted once and not scanned again, so braces in a user's text stay as they are. */
-function fill(text: string, values: Readonly<Record<string, string | number | bigint>> = {}): string {
+export function fill(text: string, values: Readonly<Record<string, string | number | bigint>> = {}): string {
   return text.replaceAll(/\{(\w+)\}/g, (placeholder, name: string, at: number) => {
     const value = String(values[name] ?? placeholder);
     return NAMES.test(name) && text[at - 1] !== ':' ? value.replaceAll('\n', '\\n') : value;

@@ -30,7 +30,7 @@ export const SETUP_HINTS: Readonly<Record<ErrorCode, string>> = {
   ...each(inFile('set a new backup.stanza'), 'KN0114', 'KN0222'),
   KN0115: `leave out --repo, or ${inFile('set backup.second.repository')}`,
   KN0121:
-    'enlarge it, or lower backup.retention in the cluster file, apply the file, and run "kornakctl backup expire"; ' +
+    'enlarge it, or lower backup{repoSection}.retention in the cluster file, apply the file, and run "kornakctl backup expire{repoOption}"; ' +
     'WAL accumulates on the primary meanwhile',
   KN0123: inFile('choose another repository or backup.stanza'),
   KN0125: inFile("check the repository's keys in the secrets directory, and its address, region or user"),

@@ -1,5 +1,6 @@
 // KN01xx: physical backups.
 import { defineError } from '../problem.ts';
+import { defineRepositoryError } from './repository-error.ts';
 
 const NEWER_PGBACKREST =
   'install pgBackRest from apt.postgresql.org on every node; with setup, set apt.postgresql to true in the cluster file, and apply it; a running cluster then needs "kornakctl setup update FILE --only pgbackrest"';
@@ -90,10 +91,10 @@ export const BACKUP_ERRORS = {
     message: 'cannot access the backup repository {repository}: {detail}',
     hint: 'check that it is mounted or reachable, and that the account that runs PostgreSQL may read and write it',
   }),
-  repositoryFull: defineError({
+  repositoryFull: defineRepositoryError({
     code: 'KN0121',
     message: 'the backup repository {repository} is full: {detail}',
-    hint: 'enlarge it, or lower kornak.backup.retention and run "kornakctl backup expire"; WAL accumulates on the primary meanwhile',
+    hint: 'enlarge it, or lower kornak.backup{repoSection}.retention and run "kornakctl backup expire{repoOption}"; WAL accumulates on the primary meanwhile',
   }),
   wrongPassphrase: defineError({
     code: 'KN0122',
@@ -106,30 +107,30 @@ export const BACKUP_ERRORS = {
     message: 'stanza {stanza} in {repository} belongs to another cluster: {detail}',
     hint: 'choose another repository or kornak.backup.stanza; a major upgrade also needs a new stanza',
   }),
-  noStanza: defineError({
+  noStanza: defineRepositoryError({
     code: 'KN0124',
     message: 'the backup repository {repository} has no stanza {stanza}',
-    hint: 'check that all members mount the same storage there; a bucket with versioning still has deleted backups, which "kornakctl backup list" and "kornakctl restore" read with --repo-time TIME; if you need no restore, run "kornakctl backup create --start-over"',
+    hint: 'check that all members mount the same storage there; a bucket with versioning still has deleted backups, which "kornakctl backup list" and "kornakctl restore" read with --repo-time TIME; if you need no restore, run "kornakctl backup create{repoOption} --start-over"',
   }),
   accessDenied: defineError({
     code: 'KN0125',
     message: 'the backup repository {repository} refused the request: {detail}',
     hint: 'check its address and keys in kornak.backup; for S3 also the region, and for SFTP the user and known_hosts',
   }),
-  noBackup: defineError({
+  noBackup: defineRepositoryError({
     code: 'KN0126',
     message: 'the repository has no backup that can be restored',
-    hint: 'run "kornakctl backup list" to see why, and "kornakctl backup create" to take one',
+    hint: 'run "kornakctl backup list" to see why, and "kornakctl backup create{repoOption}" to take one',
   }),
   unknownBackup: defineError({
     code: 'KN0127',
     message: 'the repository has no backup {label}',
     hint: 'run "kornakctl backup list" to see the backups',
   }),
-  corrupt: defineError({
+  corrupt: defineRepositoryError({
     code: 'KN0128',
     message: 'the backup repository is damaged: {detail}',
-    hint: 'run "kornakctl backup create --type full" now, and check the storage of the repository',
+    hint: 'run "kornakctl backup create{repoOption} --type full" now, and check the storage of the repository',
   }),
   walMissing: defineError({
     code: 'KN0129',
@@ -248,15 +249,15 @@ export const BACKUP_ERRORS = {
     message: 'cannot use replica {member}: {detail}',
     hint: "check that it is streaming, and that it can reach the primary's kornak.backup.port",
   }),
-  lastGoodBackup: defineError({
+  lastGoodBackup: defineRepositoryError({
     code: 'KN0147',
     message: 'cannot expire {label}: the remaining backups could not be restored',
-    hint: 'run "kornakctl backup create --type full" first',
+    hint: 'run "kornakctl backup create{repoOption} --type full" first',
   }),
-  pageErrors: defineError({
+  pageErrors: defineRepositoryError({
     code: 'KN0148',
     message: 'backup {label} contains pages with invalid checksums, so the data on {member} is damaged',
-    hint: 'keep the older backups, and back up another member with "kornakctl backup create --member NAME"; if that succeeds, reinitialize the damaged member',
+    hint: 'keep the older backups, and back up another member with "kornakctl backup create{repoOption} --member NAME"; if that succeeds, reinitialize the damaged member',
   }),
   leaderChanged: defineError({
     code: 'KN0149',
@@ -268,15 +269,15 @@ export const BACKUP_ERRORS = {
     message: 'cluster {cluster} has no leader',
     hint: 'run "kornakctl list" to see the members; "kornakctl backup list" works without a leader',
   }),
-  retentionOverdue: defineError({
+  retentionOverdue: defineRepositoryError({
     code: 'KN0151',
     message: 'the retention is not being applied: {detail}',
-    hint: 'run "kornakctl backup expire", which names the cause or the operation in the way; the repository grows meanwhile',
+    hint: 'run "kornakctl backup expire{repoOption}", which names the cause or the operation in the way; the repository grows meanwhile',
   }),
-  stalled: defineError({
+  stalled: defineRepositoryError({
     code: 'KN0152',
     message: 'the backup was stopped, because it copied no data for {duration}',
-    hint: 'check the repository and the disks, and look for a known fault of pgBackRest in "kornakctl doctor"; then run "kornakctl backup create"',
+    hint: 'check the repository and the disks, and look for a known fault of pgBackRest in "kornakctl doctor"; then run "kornakctl backup create{repoOption}"',
   }),
 
   // Kept backups.
@@ -285,40 +286,40 @@ export const BACKUP_ERRORS = {
     message: 'the version of Kornak for {members} is older than 0.9, and would delete kept backups',
     hint: 'use 0.9 or later on every member, as with "kornakctl setup update"; to go back, first remove the weekly, monthly and yearly retention, and release the kept backups',
   }),
-  nameInUse: defineError({
+  nameInUse: defineRepositoryError({
     code: 'KN0154',
     message: 'backup {label} already has the name "{name}"',
-    hint: 'choose another name; to extend its date, run "kornakctl backup keep" with --label {label}',
+    hint: 'choose another name; to extend its date, run "kornakctl backup keep{repoOption}" with --label {label}',
   }),
-  isKept: defineError({
+  isKept: defineRepositoryError({
     code: 'KN0155',
     message: 'cannot expire {label}: it is kept as {reasons}',
-    hint: 'find the kept backup in "kornakctl backup list", and first run "kornakctl backup release --label LABEL"',
+    hint: 'find the kept backup in "kornakctl backup list", and first run "kornakctl backup release{repoOption} --label LABEL"',
   }),
-  marksUnreadable: defineError({
+  marksUnreadable: defineRepositoryError({
     code: 'KN0156',
     message: 'the marks that keep backup {label} are lost or unreadable, so no backup expires',
-    hint: 'if a newer version of Kornak wrote them, update this one; otherwise run "kornakctl backup keep --label {label} --name NAME", or "kornakctl backup release --label {label}"',
+    hint: 'if a newer version of Kornak wrote them, update this one; otherwise run "kornakctl backup keep{repoOption} --label {label} --name NAME", or "kornakctl backup release{repoOption} --label {label}"',
   }),
-  keptLost: defineError({
+  keptLost: defineRepositoryError({
     code: 'KN0157',
     message: 'a kept backup cannot be restored: {detail}',
-    hint: 'recover its files from a snapshot of the storage or from earlier versions in the bucket; to accept the loss, run "kornakctl backup release --label LABEL"; no backup expires while a kept one is gone',
+    hint: 'recover its files from a snapshot of the storage or from earlier versions in the bucket; to accept the loss, run "kornakctl backup release{repoOption} --label LABEL"; no backup expires while a kept one is gone',
   }),
-  keptUntested: defineError({
+  keptUntested: defineRepositoryError({
     code: 'KN0158',
     message: 'the drill of kept backup {label} failed: {detail}',
-    hint: 'remove the cause, and run "kornakctl backup drill --label {label}"',
+    hint: 'remove the cause, and run "kornakctl backup drill{repoOption} --label {label}"',
   }),
-  keptLonger: defineError({
+  keptLonger: defineRepositoryError({
     code: 'KN0159',
     message: 'backup {label} is already kept as "{name}" until {until}',
-    hint: 'to shorten that, keep it under another name, and then run "kornakctl backup release --name {name}"',
+    hint: 'to shorten that, keep it under another name, and then run "kornakctl backup release{repoOption} --name {name}"',
   }),
-  notKept: defineError({
+  notKept: defineRepositoryError({
     code: 'KN0168',
     message: 'backup {label} was taken, but may not be kept: {detail}',
-    hint: 'run "kornakctl backup keep --label {label} --name {name}"',
+    hint: 'run "kornakctl backup keep{repoOption} --label {label} --name {name}"',
   }),
 
   // Scratch copies and drills.
@@ -327,10 +328,10 @@ export const BACKUP_ERRORS = {
     message: 'not enough disk space in {dir}: {needed} is needed and {free} is free',
     hint: 'free some space, or use a larger disk; for restores, see --overwrite; for drills and inspections, set kornak.backup.drill.directory',
   }),
-  recoveryFailed: defineError({
+  recoveryFailed: defineRepositoryError({
     code: 'KN0161',
     message: 'PostgreSQL could not recover the restored copy: {detail}',
-    hint: 'run "kornakctl backup verify"; if the backup or its WAL is damaged, take a new full backup',
+    hint: 'run "kornakctl backup verify{repoOption}"; if the backup or its WAL is damaged, take a new full backup',
   }),
   newTablespace: defineError({
     code: 'KN0162',
@@ -363,19 +364,19 @@ export const BACKUP_ERRORS = {
     message: 'another server has archived timeline {timelines} into the repository; this cluster is on timeline {own}',
     hint: 'stop that server, and restore copies with --archive-mode=off; then run "kornakctl switchover" to get a higher timeline, or move the files of that timeline out of the repository; otherwise a rebuild without etcd would follow the other server',
   }),
-  neverExpired: defineError({
+  neverExpired: defineRepositoryError({
     code: 'KN0177',
     message: 'no backup expires, because Kornak takes none itself; backups beyond the retention: {count}',
-    hint: 'check the result of "kornakctl backup expire --dry-run", and then run "kornakctl backup expire"; from then on, Kornak also applies the retention after the backups of your own job',
+    hint: 'check the result of "kornakctl backup expire{repoOption} --dry-run", and then run "kornakctl backup expire{repoOption}"; from then on, Kornak also applies the retention after the backups of your own job',
   }),
   offlineBackups: defineError({
     code: 'KN0178',
     message: 'these backups have no WAL range, and do not expire while the repository has kept backups: {labels}',
     hint: 'if you no longer need one, run "DATA_DIR.kornak/features/backup/pgbackrest expire --set=LABEL" as postgres on the primary',
   }),
-  replayFailed: defineError({
+  replayFailed: defineRepositoryError({
     code: 'KN0167',
     message: 'the backup was restored, but PostgreSQL could not replay the WAL after it: {detail}',
-    hint: 'take a new backup, and run "kornakctl backup verify" to check the WAL; this backup is not marked as damaged',
+    hint: 'take a new backup, and run "kornakctl backup verify{repoOption}" to check the WAL; this backup is not marked as damaged',
   }),
 };

@@ -16,7 +16,7 @@ import { retentionProblem, surplusProblem } from './operations/expire.ts';
 import { runningJobs, type Service, type Services } from './operations/start.ts';
 import { hasFailedDrill, recordAt, type RepositoryState } from './records.ts';
 import { aboutSecond, withSecondHint } from '../repository/second-texts.ts';
-import type { BackupStatus, MemberReadiness } from '../repository/status.ts';
+import type { BackupProblem, BackupStatus, MemberReadiness, RunRecord } from '../repository/status.ts';
 import { foreignTimelines } from './archive/foreign.ts';
 import { isGood } from './operations/choices.ts';
 import { lossProblem, marksProblem } from './keeping/roster.ts';
@@ -49,7 +49,7 @@ function nextRunsOf(context: BackupContext): BackupStatus['next_runs'] {
 }
 
 /** The problems of the other members that can become the leader. */
-function memberProblems(context: BackupContext, members: readonly MemberReadiness[]): readonly Problem[] {
+function memberProblems(context: BackupContext, members: readonly MemberReadiness[]): readonly BackupProblem[] {
   const leaders = possibleLeaders(context);
   return members.flatMap(({ name, problem }) => {
     if (problem === null || name === context.name || !leaders.includes(name)) return [];
@@ -58,7 +58,7 @@ function memberProblems(context: BackupContext, members: readonly MemberReadines
     const isNamed = [BACKUP_ERRORS.memberCannotArchive, BACKUP_ERRORS.restartPending].some(
       ({ code }) => code === problem.code,
     );
-    return [isNamed ? problem : { ...problem, message: `on ${name}: ${problem.message}` }];
+    return [{ ...problem, member: name, message: isNamed ? problem.message : `on ${name}: ${problem.message}` }];
   });
 }
 
@@ -85,21 +85,25 @@ function keptProblems({ setup, watcher: { inspection } }: Service): readonly (Pr
   ];
 }
 
-function problemsOf(service: Service, members: readonly MemberReadiness[]): readonly Problem[] {
+function failedRun(run: NonNullable<BackupProblem['run']>, record: RunRecord | undefined): BackupProblem | undefined {
+  return record?.problem && { ...record.problem, run, message: `the last ${run} failed: ${record.problem.message}` };
+}
+
+function problemsOf(service: Service, members: readonly MemberReadiness[]): readonly BackupProblem[] {
   const { setup, watcher } = service;
   const { last_attempt: attempt, last_verify: verify, last_drill: drill } = setup.state;
   const { backups = [], gaps = [] } = watcher.inspection?.coverage ?? {};
   const uncovered = gaps.filter((gap) => !gap.is_covered);
   const isWithoutBackup = watcher.inspection !== undefined && !backups.some(isGood);
   return [
-    watcher.problem,
+    watcher.problem && { ...watcher.problem, member: setup.context.name },
     watcher.archiveProblem,
     ...(watcher.inspection?.awaited?.problems ?? []),
     uncovered.length > 0 ? BACKUP_ERRORS.walMissing({ detail: gapsToText(uncovered) }) : undefined,
     isWithoutBackup ? BACKUP_ERRORS.noBackup() : undefined,
-    ...Object.entries({ backup: attempt, verification: verify, drill }).map(
-      ([kind, run]) => run?.problem && { ...run.problem, message: `the last ${kind} failed: ${run.problem.message}` },
-    ),
+    failedRun('backup', attempt),
+    failedRun('verification', verify),
+    failedRun('drill', drill),
     ...keptProblems(service),
     watcher.scanProblem,
     foreignTimelineProblem(service),

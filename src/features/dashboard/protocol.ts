@@ -89,6 +89,8 @@ export interface TimelineEntry {
   /** The user who asked, or the member that decided. */
   readonly actor: string;
   readonly rule?: string | undefined;
+  /** `second` if it is about that backup repository. */
+  readonly repo?: string | undefined;
   readonly facts: readonly string[];
   readonly code?: string | undefined;
   readonly hint?: string | undefined;

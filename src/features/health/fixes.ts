@@ -88,17 +88,3 @@ export function editCommand(cluster: string, setting: string): string {
 export function sentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;
 }
-
-/** A quoted command that takes the name of a cluster next, but has none. */
-const WITHOUT_CLUSTER =
-  /"kornakctl (?:backup [a-z]+|bootstrap|edit-config|events|explain|failover|list|recover|release-reserve|restore|resume)(?="| -)/g;
-
-/** Hints leave out the cluster, so their commands would act on the default one. */
-export function withCluster(hint: string, cluster: string): string {
-  return hint.replaceAll(WITHOUT_CLUSTER, (command) => `${command} ${shellCommand(cluster)}`);
-}
-
-/** The commands that a hint quotes. Use it only if they are steps, and not alternatives. */
-export function commandsIn(hint: string, cluster: string): readonly string[] {
-  return [...withCluster(hint, cluster).matchAll(/"(kornakctl [^"]+)"/g)].map(([, command = '']) => command);
-}

@@ -1,26 +1,20 @@
 // How messages name the second repository.
+import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
+import { secondHint } from '../../errors/features/repository-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { BackupStatus } from './status.ts';
 
-/** Makes the commands in a hint apply to the second repository. */
-export function forSecond(hint: string): string {
-  return hint
-    .replaceAll(/kornakctl backup (create|verify|expire|drill|keep|release)(?! --repo)/g, '$& --repo second')
-    .replace('backup.retention', 'backup.second.retention');
-}
-
-export function withSecondHint(problem: Problem): Problem {
-  return { ...problem, hint: forSecond(problem.hint) };
+/** The same problem, with the catalog's advice for the second repository. */
+export function withSecondHint<Given extends Problem>(problem: Given): Given {
+  const error = Object.values(BACKUP_ERRORS).find(({ code }) => code === problem.code);
+  return { ...problem, hint: (error && secondHint(error.template, problem)) ?? problem.hint };
 }
 
 export function aboutSecond(text: string): string {
   return `second repository: ${text}`;
 }
 
-export function isAboutSecond(text: string): boolean {
-  return text.startsWith(aboutSecond(''));
-}
-
-export function withoutSecond(status: BackupStatus): BackupStatus {
-  return { ...status, second: undefined, problems: status.problems.filter(({ message }) => !isAboutSecond(message)) };
+/** The problems of a status end with those of the second repository. */
+export function withoutSecond({ second, problems, ...status }: BackupStatus): BackupStatus {
+  return { ...status, problems: problems.slice(0, problems.length - (second?.problems.length ?? 0)) };
 }

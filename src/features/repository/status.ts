@@ -96,6 +96,17 @@ export const BACKUP_LISTING = z
   .meta({ id: 'BackupListing' });
 export type BackupListing = Shape<typeof BACKUP_LISTING>;
 
+const BACKUP_PROBLEM = PROBLEM.extend({
+  /** The backup that it is about, and the name under which that is kept. */
+  label: z.string().optional(),
+  name: z.string().optional(),
+  /** The member that has it, if it keeps that member from archiving. */
+  member: z.string().optional(),
+  /** The run that has failed with it. */
+  run: z.enum(['backup', 'verification', 'drill']).optional(),
+}).meta({ id: 'BackupProblem' });
+export type BackupProblem = Shape<typeof BACKUP_PROBLEM>;
+
 /** The outcome of a backup, a verification or a drill. */
 const RUN_RECORD = z
   .object({
@@ -106,7 +117,7 @@ const RUN_RECORD = z
     duration_ms: z.number(),
     /** The backup that was taken or restored. */
     label: z.string().optional(),
-    problem: PROBLEM.optional(),
+    problem: BACKUP_PROBLEM.optional(),
   })
   .meta({ id: 'RunRecord' });
 export type RunRecord = Shape<typeof RUN_RECORD>;
@@ -149,7 +160,7 @@ const REPOSITORY_STATUS = z.object({
   /** The member that answered. */
   member: z.string(),
   /** Everything that needs attention now, most urgent first. */
-  problems: z.array(PROBLEM),
+  problems: z.array(BACKUP_PROBLEM),
   members: z.array(MEMBER_READINESS),
   /** The repository as it was last read. Null until it has been read. */
   listing: BACKUP_LISTING.nullable(),
@@ -176,7 +187,7 @@ const REPOSITORY_STATUS = z.object({
 });
 
 /**
- * Describes the first repository, except that `problems` also has those of the second. Ask the primary: only it knows `archive`, and
+ * Describes the first repository, except that `problems` ends with those of the second. Ask the primary: only it knows `archive`, and
  * the others read the repository less often.
  */
 export const BACKUP_STATUS = REPOSITORY_STATUS.extend({ second: REPOSITORY_STATUS.optional() });

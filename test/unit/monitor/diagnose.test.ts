@@ -230,14 +230,14 @@ it('lists the most urgent finding first, and prints names as plain text and as o
   expect(lines).toContain(String.raw`    kornakctl logs c --member $'x; reboot\033[2J' --since 10m`);
 });
 
-describe('commands from a hint', () => {
+describe('the commands for a problem', () => {
   const backupFinding = (problem: Problem) =>
     diagnose(evidence([member('a', PRIMARY)], { backup: { ...emptyStatus('a'), problems: [problem] } })).findings[0];
 
   it.each<[Problem, readonly string[]]>([
     [BACKUP_ERRORS.noBackup(), ['kornakctl backup create c']],
     [BACKUP_ERRORS.corrupt({ detail: '' }), ['kornakctl backup create c --type full']],
-    [BACKUP_ERRORS.restartPending({ scope: 'c', member: 'a' }), ['kornakctl restart c a']],
+    [{ ...BACKUP_ERRORS.restartPending({ scope: 'c', member: 'a' }), member: 'a' }, ['kornakctl restart c a']],
   ])('name the cluster once: %#', (problem, commands) => {
     expect(backupFinding(problem)?.commands).toEqual([...commands, 'kornakctl backup status c']);
   });

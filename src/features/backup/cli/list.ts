@@ -7,12 +7,13 @@ import { type Format, rowsFormat } from '../../../ctl/output/format.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import { printedFields } from '../../../ctl/output/print-rows.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { REPOSITORY_WORDS } from '../../../errors/features/repository-error.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { formatProblem, type Problem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { BACKUP_API } from '../api.ts';
 import { gapToText } from '../../repository/coverage.ts';
-import { forSecond } from '../../repository/second-texts.ts';
+import { withSecondHint } from '../../repository/second-texts.ts';
 import type { BackupEntry, BackupListing } from '../../repository/status.ts';
 import { localReaders, type Readers } from './local-listing.ts';
 import { failureJson, reportingFailure } from '../../../ctl/output/json-failure.ts';
@@ -48,7 +49,7 @@ export function list(flags: ListFlags, context: CommandContext): Promise<number>
     const { first, second } = isLocal
       ? await localReaders({ ...flags, time }, globals.configFile)
       : await readers(flags, context);
-    if (flags.repo === undefined && second !== undefined) return listBoth([first, second], flags, context);
+    if (flags.repo === undefined && second !== undefined) return listBoth({ first, second }, flags, context);
     const listing = await (flags.repo === 'second' ? second : first)?.();
     if (listing === undefined) throw new Refusal(BACKUP_ERRORS.noSecond());
     terminal.out(listingText(listing, flags));
@@ -64,8 +65,7 @@ function repoTimeOf({ repoTime }: ListFlags, terminal: CommandContext['terminal'
 function listingText(listing: BackupListing, flags: ListFlags): string {
   const format = rowsFormat(flags);
   if (format !== undefined) return backupRows(format, [listing]);
-  const text = listingLines(listing).join('\n');
-  return flags.json === true ? JSON.stringify(listing) : flags.repo === 'second' ? forSecond(text) : text;
+  return flags.json === true ? JSON.stringify(listing) : listingLines(listing, flags.repo ?? 'first').join('\n');
 }
 
 function backupRows(format: Format, listings: readonly BackupListing[]): string {
@@ -78,13 +78,17 @@ function backupRows(format: Format, listings: readonly BackupListing[]): string 
 
 /** One that cannot be read does not hide the other. */
 async function listBoth(
-  reads: readonly Readers['first'][],
+  reads: Readonly<Record<RepositoryName, Readers['first']>>,
   flags: ListFlags,
   { terminal }: CommandContext,
 ): Promise<number> {
-  const both = await Promise.all(reads.map((read) => read().catch(problemIn)));
+  const both = await Promise.all([
+    reads.first().catch(problemIn),
+    reads.second().catch((error: unknown) => withSecondHint(problemIn(error))),
+  ]);
   const [one, other] = both.map((it) => ('code' in it ? failureJson(it) : it));
-  const texts = both.map((it) => ('code' in it ? formatProblem(it) : listingLines(it).join('\n')));
+  const textOf = (it: BackupListing | Problem, repo: RepositoryName): string =>
+    'code' in it ? formatProblem(it) : listingLines(it, repo).join('\n');
   const format = rowsFormat(flags);
   if (format !== undefined) {
     terminal.out(
@@ -98,7 +102,7 @@ async function listBoth(
     terminal.out(
       flags.json === true
         ? JSON.stringify({ ...one, second: other })
-        : `First repository\n${texts[0]}\n\nSecond repository\n${forSecond(texts[1] ?? '')}`,
+        : `First repository\n${textOf(both[0], 'first')}\n\nSecond repository\n${textOf(both[1], 'second')}`,
     );
   return both.some((it) => 'code' in it) ? 1 : 0;
 }
@@ -140,7 +144,8 @@ export function rangeLines(listing: BackupListing): readonly string[] {
   ];
 }
 
-function listingLines(listing: BackupListing): readonly string[] {
+function listingLines(listing: BackupListing, repo: RepositoryName): readonly string[] {
+  const { repoOption } = REPOSITORY_WORDS[repo];
   const { repository, stanza, encrypted, backups } = listing;
   const earlier = (listing.before_upgrade ?? []).map((backup) => ({
     ...backup,
@@ -157,7 +162,7 @@ function listingLines(listing: BackupListing): readonly string[] {
   ]);
   return [
     `Repository ${repository}, stanza ${stanza}${encrypted ? ', encrypted' : ''}`,
-    rows.length === 0 ? 'No backups yet; run "kornakctl backup create"' : prettyTable(COLUMNS, rows),
+    rows.length === 0 ? `No backups yet; run "kornakctl backup create${repoOption}"` : prettyTable(COLUMNS, rows),
     ...rangeLines(listing),
     ...keptLines([...earlier, ...backups]),
     ...(listing.notes ?? []).map((note) => `Note: ${note}`),

@@ -1,5 +1,6 @@
 // Keeps a backup beyond the ordinary retention, and releases it.
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { REPOSITORY_WORDS } from '../../../errors/features/repository-error.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import {
   currentMarks,
@@ -66,7 +67,7 @@ export async function keepBackup(operation: Operation, request: KeepRequest): Pr
 /** The last backup failed only in keeping its result, which has now been made up for. */
 async function clearFailedKeep({ setup }: Operation, label: string): Promise<void> {
   const attempt = setup.state.last_attempt;
-  if (attempt?.problem?.code !== BACKUP_ERRORS.notKept.code || !attempt.problem.message.includes(`${label} `)) return;
+  if (attempt?.problem?.code !== BACKUP_ERRORS.notKept.code || attempt.label !== label) return;
   await changeState(setup.context.keys, setup.id, { last_attempt: { ...attempt, ok: true, problem: undefined } });
 }
 
@@ -166,7 +167,8 @@ function effectOf(
 export function surplusNotes({ setup }: Service, inspection: Inspection): readonly string[] {
   const rules = { settings: setup.context.settings(), nowMs: Date.now() };
   if (storedIn(inspection).every((backup) => withoutSurplus(backup, rules) === backup)) return [];
+  const { repoOption } = REPOSITORY_WORDS[setup.name];
   return [
-    'Some backups are kept for longer than the retention now asks. To change that, run "kornakctl backup release --surplus".',
+    `Some backups are kept for longer than the retention now asks. To change that, run "kornakctl backup release${repoOption} --surplus".`,
   ];
 }

@@ -7,7 +7,6 @@ import { ALERTS_API } from '../../alerts/api.ts';
 import type { AlertsStatus, PendingStatus } from '../../alerts/status.ts';
 import { BACKUP_API } from '../../backup/api.ts';
 import { gapToText } from '../../repository/coverage.ts';
-import { isAboutSecond } from '../../repository/second-texts.ts';
 import type { BackupListing, BackupStatus, RunRecord } from '../../repository/status.ts';
 import { runbookReference } from '../../health/catalog.ts';
 import { type Group, groupsOf, keyOf } from '../../health/verdict.ts';
@@ -172,7 +171,7 @@ function proxyOf(proxy: ProxyStatus, percentMin: number): Proxy {
 }
 
 export function backupsOf(status: BackupStatus, events: readonly TimelineEntry[], now: number): Backups {
-  const eventsOf = (isSecond: boolean) => events.filter(({ text }) => isAboutSecond(text) === isSecond);
+  const eventsOf = (isSecond: boolean) => events.filter(({ repo }) => (repo === 'second') === isSecond);
   const second = status.second && repositoryOf({ ...status.second, problems: [] }, eventsOf(true), now);
   return { ...repositoryOf(status, eventsOf(false), now), second };
 }

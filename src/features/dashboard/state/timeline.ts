@@ -90,6 +90,7 @@ function entryOf(event: StoredEvent): TimelineEntry {
     text: worded ?? masked(text),
     actor: isRequest(event) ? requesterOf(event) : (textField(evidence, 'requested_by') ?? member),
     rule: rule === '?' ? undefined : rule,
+    repo: textField(evidence, 'repo'),
     facts: [...(worded === undefined ? [] : [masked(text)]), ...factsOf(withoutLikelySecrets(evidence))],
     code,
     hint,

@@ -1,12 +1,13 @@
 // Backups. Their feature diagnoses them, and the primary reads its status.
+import type { RepositoryName } from '../../../config/features/backup.ts';
 import { isNeverLeader } from '../../../core/model/tags.ts';
 import { durationText } from '../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
-import type { Problem } from '../../../errors/problem.ts';
-import { aboutSecond, forSecond, withoutSecond } from '../../repository/second-texts.ts';
-import type { BackupStatus, RunRecord } from '../../repository/status.ts';
+import { REPOSITORY_WORDS } from '../../../errors/features/repository-error.ts';
+import { aboutSecond, withoutSecond, withSecondHint } from '../../repository/second-texts.ts';
+import type { BackupProblem, BackupStatus, RunRecord } from '../../repository/status.ts';
 import { type Condition, type Conditions, eachState, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
-import { bySetup, commandsIn, ctl, sentence } from '../fixes.ts';
+import { bySetup, ctl, sentence } from '../fixes.ts';
 import type { Snapshot } from '../snapshot.ts';
 import type { MemberState } from '../topology.ts';
 
@@ -63,8 +64,8 @@ export const BACKUP_CONDITIONS = {
     ids: ['backup-old'],
     heldWith: 'backup_too_old',
     hint: 'run "kornakctl backup status", then take a backup',
-    detect: ofBackups((status, snapshot) =>
-      status.last_backup === null ? undefined : tooOld(status, snapshot, OVERDUE_MS),
+    detect: ofBackups((status, snapshot, repo) =>
+      status.last_backup === null ? undefined : tooOld(status, snapshot, repo, OVERDUE_MS),
     ),
   },
   kept_backup_lost: {
@@ -150,10 +151,12 @@ export const BACKUP_CONDITIONS = {
     severity: 'warning',
     quiet: 'covered',
     coveredBy: ['archiving_failing', 'archiving_off', 'archive_gap', 'backup_too_old', 'verify_failed'],
-    detect: ofBackups((status) =>
+    detect: ofBackups((status, _, repo) =>
       status.problems.map((problem) => {
-        const shown = problem.code === noBackup.code && isNew(status) ? { ...problem, ...FIRST_BACKUP } : problem;
-        return { summary: `backups: ${shown.message}`, problem, hint: shown.hint };
+        if (problem.code !== noBackup.code || !isNew(status))
+          return { summary: `backups: ${problem.message}`, problem };
+        const hint = `wait for the schedule to take it, or run "kornakctl backup create${REPOSITORY_WORDS[repo].repoOption}"`;
+        return { summary: 'backups: the first backup has not been taken yet', problem, hint };
       }),
     ),
   },
@@ -175,55 +178,42 @@ export const BACKUP_CONDITIONS = {
 /** Time to restart the members for archive_mode. The first backup starts by itself about a minute after that. */
 const FIRST_BACKUP_WAIT_MS = 300_000;
 
-const FIRST_BACKUP = {
-  message: 'the first backup has not been taken yet',
-  hint: 'wait for the schedule to take it, or run "kornakctl backup create"',
+/** The commands that always apply to a problem. Those in other hints are alternatives, or depend on a condition. */
+const STEPS: Readonly<Record<string, readonly [action: string, ...options: string[]]>> = {
+  [noBackup.code]: ['create'],
+  [corrupt.code]: ['create', '--type', 'full'],
+  [walMissing.code]: ['list'],
+  [BACKUP_ERRORS.recoveryFailed.code]: ['verify'],
 };
 
-/** The commands in these hints always apply. Those in other hints are alternatives, or depend on a condition. */
-const HAS_STEPS = [noBackup, corrupt, walMissing, BACKUP_ERRORS.restartPending, BACKUP_ERRORS.recoveryFailed];
-
 /** The evidence and the fix follow from the problem. */
-type Found = readonly (Symptom & { readonly problem?: Problem | undefined; readonly hint?: string })[];
+type Found = readonly (Symptom & { readonly problem?: BackupProblem | undefined; readonly hint?: string })[];
+type Find = (status: BackupStatus, snapshot: Snapshot, repo: RepositoryName) => Found | undefined;
 
-function ofBackups(find: (status: BackupStatus, snapshot: Snapshot) => Found | undefined): Condition['detect'] {
-  return wholeCluster((snapshot) => explained(snapshot, (status) => find(status, snapshot)));
+function ofBackups(find: Find): Condition['detect'] {
+  return wholeCluster((snapshot) => explained(snapshot, find));
 }
 
 /** Evaluates each repository by itself. */
-function explained(snapshot: Snapshot, find: (status: BackupStatus) => Found | undefined): Symptoms {
+function explained(snapshot: Snapshot, find: Find): Symptoms {
   const { backup } = snapshot;
   if (backup === undefined || backup === 'off') return backup && [];
-  const first = explainedIn(withoutSecond(backup), snapshot, find);
-  const second = backup.second === undefined ? [] : explainedIn(backup.second, snapshot, find)?.map(ofSecond);
+  const first = explainedIn(withoutSecond(backup), snapshot, 'first', find);
+  const second = backup.second === undefined ? [] : explainedIn(backup.second, snapshot, 'second', find)?.map(ofSecond);
   const all = [...(first ?? []), ...(second ?? [])];
   return all.length > 0 || (first !== undefined && second !== undefined) ? all : undefined;
 }
 
-function ofSecond({ summary, topic, fix, commands, ...rest }: Symptom): Symptom {
-  return {
-    ...rest,
-    summary: aboutSecond(summary),
-    ...(topic !== undefined && { topic: aboutSecond(topic) }),
-    ...(fix !== undefined && { fix: forSecond(fix) }),
-    ...(commands && {
-      commands: commands.map((command) => (command.includes('--repo ') ? command : forSecond(command))),
-    }),
-  };
+function ofSecond({ summary, topic, ...rest }: Symptom): Symptom {
+  return { ...rest, summary: aboutSecond(summary), ...(topic !== undefined && { topic: aboutSecond(topic) }) };
 }
 
-function explainedIn(
-  backup: BackupStatus,
-  { cluster }: Snapshot,
-  find: (status: BackupStatus) => Found | undefined,
-): Symptoms {
-  return find(backup)?.map(({ problem, hint = problem?.hint ?? '', ...symptom }) => {
+function explainedIn(backup: BackupStatus, snapshot: Snapshot, repo: RepositoryName, find: Find): Symptoms {
+  const { cluster } = snapshot;
+  return find(backup, snapshot, repo)?.map(({ problem, hint, ...symptom }) => {
     if (problem === undefined) return symptom;
-    const { code, message } = problem;
-    // The status repeats the problems of runs and of other members, with a prefix.
-    const index = backup.problems.includes(problem)
-      ? backup.problems.indexOf(problem)
-      : backup.problems.findIndex((it) => it.message.endsWith(message));
+    const { code } = problem;
+    const index = placeOf(problem, backup.problems);
     return {
       topic:
         code === archivingFails.code ? `archiver ${backup.member}` : `backups ${index < 0 ? symptom.summary : index}`,
@@ -231,14 +221,30 @@ function explainedIn(
         `${backup.member} reports ${code}`,
         `last usable backup: ${backup.last_backup?.finished_at ?? 'none'}`,
       ],
-      fix: sentence(hint),
-      commands: [
-        ...(HAS_STEPS.some((it) => it.code === code) ? commandsIn(hint, cluster) : []),
-        ctl('backup', 'status', cluster),
-      ],
+      fix: sentence(hint ?? (repo === 'second' ? withSecondHint(problem) : problem).hint),
+      commands: [...stepsFor(problem, cluster, repo), ctl('backup', 'status', cluster)],
       ...symptom,
     };
   });
+}
+
+/** The status repeats the problems of runs and of members. An entry that names neither is matched by its code. */
+function placeOf(problem: BackupProblem, listed: readonly BackupProblem[]): number {
+  if (listed.includes(problem)) return listed.indexOf(problem);
+  return listed.findIndex(
+    ({ code, member = problem.member, run = problem.run }) =>
+      code === problem.code && member === problem.member && run === problem.run,
+  );
+}
+
+function stepsFor({ code, member }: BackupProblem, cluster: string, repo: RepositoryName): readonly string[] {
+  if (code === BACKUP_ERRORS.restartPending.code && member !== undefined) return [ctl('restart', cluster, member)];
+  const step = STEPS[code];
+  return step === undefined ? [] : [backupCommand(cluster, repo, ...step)];
+}
+
+function backupCommand(cluster: string, repo: RepositoryName, action: string, ...options: readonly string[]): string {
+  return ctl('backup', action, cluster, ...(repo === 'second' ? ['--repo', repo] : []), ...options);
 }
 
 function reported({ problems }: BackupStatus, ...errors: readonly { readonly code: string }[]): Found {
@@ -256,7 +262,9 @@ function overriddenArchiving(status: BackupStatus, { backup }: Snapshot): Found 
   const hint =
     'remove that setting, with ALTER SYSTEM RESET if it is in postgresql.auto.conf, and reload PostgreSQL; ' +
     'then run "kornakctl backup create", because the archive may have a gap';
-  return [{ summary: `archiving is turned off: ${problem.message}`, problem, hint }];
+  return [
+    { summary: `archiving is turned off: ${problem.message}`, problem: { ...problem, member: status.member }, hint },
+  ];
 }
 
 function receivesNoWal({ suspension, archive }: BackupStatus): boolean {
@@ -274,10 +282,10 @@ function failingRepository(status: BackupStatus, { backup }: Snapshot): Found {
   return [{ ...found, summary: status === backup.second ? summary : `first repository: ${summary}` }];
 }
 
-function failedRun(kind: string, run: RunRecord | null): Found {
+function failedRun(kind: 'drill' | 'verification', run: RunRecord | null): Found {
   if (run?.ok !== false) return [];
   const summary = `the ${kind} on ${run.member} at ${run.finished_at} failed: ${run.problem?.message ?? 'no reason was recorded'}`;
-  return [{ summary, problem: run.problem }];
+  return [{ summary, problem: run.problem && { ...run.problem, run: kind } }];
 }
 
 /** A member has these until it has read the repository after its start, or again after the primary has created or upgraded the stanza. */
@@ -296,9 +304,8 @@ function cannotArchive(
   // A problem that the primary has too, such as an unreachable repository, is not this member's.
   if (kindOf(problem.code) === kindOf(problemOf(backup.member)?.code)) return undefined;
   const summary = `${name} would archive no WAL as the primary: ${problem.message}`;
-  const own = backup.problems.find(({ message }) => message === `on ${name}: ${problem.message}`);
   const graceMs = WHILE_STARTING.some(({ code }) => code === problem.code) ? START_GRACE_MS : undefined;
-  return [{ summary, problem: own ?? problem, causes: [`member_down/${name}`], graceMs }];
+  return [{ summary, problem: { ...problem, member: name }, causes: [`member_down/${name}`], graceMs }];
 }
 
 /** A repository that does not answer can be slow for one member, and unreachable for another. */
@@ -319,7 +326,7 @@ function isInGracePeriod(status: BackupStatus, { limits, backupsOnForMs = 0 }: S
   return isNew(status) && backupsOnForMs < Math.min(FIRST_BACKUP_WAIT_MS, limits.backupAgeMs);
 }
 
-function tooOld(status: BackupStatus, snapshot: Snapshot, overdueMs = 0): Found | undefined {
+function tooOld(status: BackupStatus, snapshot: Snapshot, repo: RepositoryName, overdueMs = 0): Found | undefined {
   const { last_backup: backup, last_attempt: attempt, max_age_seconds: own } = status;
   const [setting, backupAgeMs] =
     own === undefined ? ['alerts.backup_age', snapshot.limits.backupAgeMs] : ['backup.second.max_age', own * 1000];
@@ -334,14 +341,15 @@ function tooOld(status: BackupStatus, snapshot: Snapshot, overdueMs = 0): Found 
       summary: `the newest usable backup, ${backup.label}, is ${durationText(ageMs)} old${cause}`,
       evidence: [`it finished at ${backup.finished_at}`, `kornak.${setting} is ${durationText(backupAgeMs)}`],
       fix: 'Take a backup now, and check the backup schedule.',
-      commands: [ctl('backup', 'create', snapshot.cluster)],
+      commands: [backupCommand(snapshot.cluster, repo, 'create')],
     },
   ];
 }
 
 function withoutBackup({ listing, last_attempt: attempt, running, problems }: BackupStatus): Found | undefined {
   if (running?.kind === 'backup' && willBeRepeated(attempt)) return undefined;
-  const problem = attempt?.problem ?? (listing === null ? problems[0] : undefined);
+  const failure = attempt?.problem && ({ ...attempt.problem, run: 'backup' } as const);
+  const problem = failure ?? (listing === null ? problems[0] : undefined);
   if (problem === undefined && (listing === null || running !== null)) return undefined;
   const summary = `no usable backup is known${problem === undefined ? '' : `: ${problem.message}`}`;
   return [{ summary, problem: problem ?? noBackup() }];

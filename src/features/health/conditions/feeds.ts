@@ -4,7 +4,7 @@ import { gapText, isCertain, named, type SlotRecord } from '../../../core/model/
 import { type SlotRisk, slotsAtRisk } from '../../../core/model/slot-risks.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { type Condition, type Conditions, type Symptoms, wholeCluster } from '../condition.ts';
-import { ctl, sentence, withCluster } from '../fixes.ts';
+import { ctl, sentence } from '../fixes.ts';
 import type { Snapshot } from '../snapshot.ts';
 
 export const QUIET_FEED_FIX =
@@ -88,8 +88,8 @@ function idleSlots({ view, cluster }: Snapshot): Symptoms {
 }
 
 function risks(kinds: readonly SlotRisk['kind'][]): Condition['detect'] {
-  return wholeCluster(({ view, cluster }) => {
+  return wholeCluster(({ view }) => {
     const found = view && slotsAtRisk(view).filter(({ kind }) => kinds.includes(kind));
-    return found?.map(({ message, hint }) => ({ summary: message, fix: sentence(withCluster(hint, cluster)) }));
+    return found?.map(({ message, hint }) => ({ summary: message, fix: sentence(hint) }));
   });
 }
