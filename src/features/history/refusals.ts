@@ -28,7 +28,7 @@ const REASONS = {
   database: {
     pattern: /^database .* (does not exist|is not currently accepting connections|is disabled)|^no such database/s,
     text: 'the database does not exist, or accepts no connections',
-    hint: 'Run "kornakctl database list", and find out who has renamed, dropped or closed the database.',
+    hint: 'List the databases with \\l in "kornakctl psql", and find out who has renamed, dropped or closed the database.',
   },
   privilege: {
     pattern: /^permission denied for database/,
