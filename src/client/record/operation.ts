@@ -20,6 +20,8 @@ export interface OperationRequest extends Candidate {
    * If its kind excludes others, it first tries for a few seconds.
    */
   readonly withoutEtcd?: 'wait' | 'stop' | 'continue' | undefined;
+  /** How long others wait before they take it for dead. The default is `OWNER_TTL_MS`. */
+  readonly ttlMs?: number | undefined;
   /** Only a task of this member. It has no record in etcd, excludes nothing and is never excluded. */
   readonly isLocal?: boolean | undefined;
   /** The process is stopping. Aborts the operation even past its point of no return, and leaves it `interrupted`. */

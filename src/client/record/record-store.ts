@@ -87,9 +87,9 @@ export class RecordStore {
   }
 
   /** Renews the lease, or grants a new one if there is none or it has expired. */
-  async renew(lease: Lease | undefined): Promise<Lease> {
+  async renew(lease: Lease | undefined, ttlMs = OWNER_TTL_MS): Promise<Lease> {
     let answer = lease && (await this.#store.keepAlive(lease.leaseId, BUDGET));
-    if (answer === undefined || answer.kind === 'gone') answer = await this.#store.grantLease(OWNER_TTL_MS, BUDGET);
+    if (answer === undefined || answer.kind === 'gone') answer = await this.#store.grantLease(ttlMs, BUDGET);
     if (answer.kind !== 'alive') throw unavailable('write', answer.kind === 'gone' ? 'the lease expired' : answer.why);
     return { leaseId: answer.leaseId, untilMs: answer.sentAtMs + answer.ttlMs };
   }

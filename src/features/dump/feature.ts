@@ -25,6 +25,8 @@ import type { Dump, DumpStatus } from './status.ts';
 import type { Context, Task } from './tools.ts';
 
 const CHECK_MS = 1_000;
+/** Hours of work are lost if it stops, so it outlasts a loss of etcd for 14 s. */
+const RECORD_TTL_MS = 17_000;
 /** The outcome of the last dump, in etcd. */
 const LAST = 'last';
 
@@ -79,7 +81,7 @@ export const dumpFeature: Feature<'dump', Context> = {
 /** Others may start once its record has expired, and would delete its unfinished work. So it stops if it loses etcd. */
 async function start(context: Context, request: OperationRequest, work: Work): Promise<StartedOperation> {
   try {
-    return await context.operations.start({ ...request, withoutEtcd: 'stop' }, work);
+    return await context.operations.start({ ...request, withoutEtcd: 'stop', ttlMs: RECORD_TTL_MS }, work);
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
     const problem = startProblem(request.kind, error);
