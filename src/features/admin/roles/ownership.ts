@@ -1,5 +1,5 @@
 // Says who owns a database. Its first owner login owns it and its objects, as on a plain server. Without such a login, and in databases
-// that were created that way, the owner group does. Every other owner login acts as the role that owns it, so that they share all objects.
+// from earlier releases, the owner group does. Every other owner login acts as the role that owns it, so that they share all objects.
 import { identifier, literal } from '../../../core/model/sql-quote.ts';
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import { Refusal } from '../../../system/refusal.ts';

@@ -94,8 +94,8 @@ const INSPECTION = z.object({
     .optional(),
   /** This host runs etcd as `kornakctl setup` installs it. */
   has_setup_etcd: z.boolean(),
-  /** `kornakctl setup` wrote the member's file. */
-  is_from_setup: z.boolean(),
+  /** `kornakctl setup` wrote the member's file. Absent if its disk does not answer. */
+  is_from_setup: z.boolean().optional(),
   /** The number of channels that this member sends notifications to. */
   alert_channels: z.number(),
   /** From the alerts, if they are configured. */
