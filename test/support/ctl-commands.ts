@@ -1,5 +1,6 @@
 // Checks a command line against the commands and options that kornakctl has.
 import type { Command } from 'commander';
+import { COMMANDS } from '../../src/cli/commands.ts';
 import { ctlProgram } from '../../src/cli/program.ts';
 import { FakeTerminal } from '../unit/ctl/a-session.ts';
 
@@ -29,6 +30,13 @@ function wordsOf(line: string): readonly string[] {
     );
 }
 
+/** The subcommand that runs if none is named. Any word could be a cluster's name there, so only the tests' cluster counts as one. */
+function defaultOf(group: Command, word: string): Command | undefined {
+  const { subcommands = [] } = COMMANDS.find(({ usage }) => usage === group.name()) ?? {};
+  const name = subcommands.find(({ declaration }) => declaration.isDefault === true)?.usage.split(' ')[0];
+  return word === 'shop' || word.startsWith('-') ? group.commands.find((each) => each.name() === name) : undefined;
+}
+
 /** The words that are no command or option. `line` is what follows `kornakctl`. */
 export function unknownIn(line: string): readonly string[] {
   let command: Command = program;
@@ -38,11 +46,16 @@ export function unknownIn(line: string): readonly string[] {
     const name = word.split('=')[0] ?? '';
     const option = [...command.options, ...program.options].find(({ long, short }) => long === name || short === name);
     const below: Command | undefined = command.commands.find((each) => each.name() === name);
+    const fallback = defaultOf(command, name);
     if (option !== undefined) {
       if (option.required && !word.includes('=')) words.shift();
     } else if (below !== undefined) command = below;
     else if (word === ANY_WORDS && command.commands.length > 0) break;
-    else if (word.startsWith('-') || command.commands.length > 0) unknown.push(word);
+    else if (word === '--help') continue;
+    else if (fallback !== undefined) {
+      command = fallback;
+      words.unshift(word);
+    } else if (word.startsWith('-') || command.commands.length > 0) unknown.push(word);
   }
   return unknown;
 }

@@ -175,6 +175,8 @@ function measured(name: string, change: MemberChange): MemberSnapshot {
   };
 }
 
+const LIMITS = { disk: { reserve: 'auto' }, session_memory_limit: 'auto' };
+
 export function snapshotAfter(change: Change): Snapshot {
   const present = NAMES.filter((name) => change[name]?.isGone !== true);
   const keyFor = (name: (typeof NAMES)[number]) =>
@@ -187,7 +189,7 @@ export function snapshotAfter(change: Change): Snapshot {
     });
   const view = healthyView({
     members: present.map(keyFor),
-    config: configKey({ synchronous_mode: true, ...change.config }),
+    config: configKey({ synchronous_mode: true, ...(change.config ?? { kornak: LIMITS }) }),
     sync: { value: syncOf('a', ['b'], 0), revision: 1 },
     status: { optime: at(1e9), slots: {}, retainSlots: NAMES },
     ...change.view,

@@ -19,7 +19,12 @@ function alertsOf(facts: Parts): string[] {
 }
 
 function server(more: Partial<MemberFacts>, isReplica = false): Parts {
-  const postgres = { is_in_recovery: isReplica, slots: [], archiver: {} } as never;
+  const postgres = {
+    is_in_recovery: isReplica,
+    slots: [],
+    archiver: {},
+    wal: { segment_bytes: 2 ** 24, size_bytes: 0, max_bytes: 0 },
+  } as never;
   const base = { member: 'a', clock_ms: NOW_MS, disks: [], certificates: [], postgres, postgres_error: null };
   return { servers: [{ ...base, ...more }] };
 }
@@ -96,7 +101,7 @@ describe('a server', () => {
     expect(alertsOf(server({ workload: { ...CALM, oldest_transaction: session(9000) } }, true))).toEqual([]);
   });
 
-  test('is full if it says so, and unknown if it is slow or older', () => {
+  test('is full if it says so, and unknown if it is slow or has no workload', () => {
     expect(alertsOf(server({ postgres: null, is_full: true }))).toContain('connections_exhausted');
     for (const facts of [server({ postgres: null, postgres_timeout_ms: 2500 }), server({})]) {
       expect(alertsOf(facts)).toEqual([]);
@@ -108,7 +113,7 @@ describe('a server', () => {
     ['answers', { workload: CALM }, {}, []],
     ['times out', { postgres: null, postgres_timeout_ms: 2500 }, {}, ['postgres_slow']],
     ['fails to list its sessions', { query_errors: ['sessions: lock timeout'] }, {}, ['postgres_slow']],
-    ['is older', {}, {}, []],
+    ['reports no workload', {}, {}, []],
     [
       'times out while it starts',
       { postgres: null, postgres_timeout_ms: 2500 },

@@ -280,7 +280,11 @@ describe('resources', () => {
     ['disk_filling', 'disks'],
     ['certificate_expiring', 'certificates'],
   ] as const)('%s is not resolved while one of the %s is unreadable', (alert, kind) => {
-    const postgres = { slots: [], archiver: {} } as unknown as MemberFacts['postgres'];
+    const postgres = {
+      slots: [],
+      archiver: {},
+      wal: { segment_bytes: 2 ** 24, size_bytes: 0, max_bytes: 0 },
+    } as unknown as MemberFacts['postgres'];
     const isResolved = (paths: string[]): boolean => {
       const unreadable = { disks: [], certificates: [], [kind]: paths };
       const given = { ...facts(900, '2031-01-01T00:00:00Z'), postgres, unreadable };

@@ -39,7 +39,6 @@ async function operationsOn(cluster: MockCluster) {
 
 test.each<[string, Action, string]>([
   ['a leader that has changed', { ...SWITCHOVER, leader: 'pg3' }, CTL_ERRORS.notTheLeader.code],
-  ['a candidate that is not synchronous', { ...SWITCHOVER, candidate: 'pg3' }, DASHBOARD_ERRORS.unfitCandidate.code],
   ['reinitializing the leader', { kind: 'reinitialize', member: 'pg1' }, CTL_ERRORS.noMatchingMember.code],
   ['resuming a cluster that is not paused', { kind: 'resume' }, CTL_ERRORS.notPaused.code],
   ['a configuration that is not YAML', { kind: 'edit-config', yaml: 'a: [', revision: 1 }, CTL_ERRORS.invalidYaml.code],
@@ -54,10 +53,19 @@ test.each<[string, Action, string]>([
   expect(await plan(action)).toMatchObject({ steps: [], refusal: { code } });
 });
 
+test('a Patroni leader is not asked to hand over to a replica that is not synchronous', async () => {
+  const cluster = new MockCluster();
+  cluster.members.pg1.data = { kornak: undefined };
+  const { plan } = await operationsOn(cluster);
+  expect(await plan({ ...SWITCHOVER, candidate: 'pg3' })).toMatchObject({
+    refusal: { code: DASHBOARD_ERRORS.unfitCandidate.code },
+  });
+});
+
 test('without an open page, a plan uses the current state of the members', async () => {
   const cluster = new MockCluster();
   const { plan } = await operationsOn(cluster);
-  cluster.voters = ['pg3'];
+  cluster.members.pg2.answers = false;
   expect(await plan(SWITCHOVER)).toMatchObject({ refusal: { code: DASHBOARD_ERRORS.unfitCandidate.code } });
 });
 

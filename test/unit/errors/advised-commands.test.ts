@@ -15,8 +15,8 @@ const ROOT = join(import.meta.dirname, '../../..');
 
 /** What follows `kornakctl` in quotes, after a colon, or in a text that is a command. */
 function commandsIn(text: string): readonly string[] {
-  const quoted = text.matchAll(/"kornakctl ([^"\n]*)/g);
-  const bare = text.matchAll(/(?:^|`|: |<code>|\)" )kornakctl ([^`<\n]*)/g);
+  const quoted = text.matchAll(/"kornakctl (?!\()([^"\n]*)/g);
+  const bare = text.matchAll(/(?:^|`|: |<code>|\)" )kornakctl (?!\()([^`<\\\n]*)/g);
   return [...quoted, ...bare].map(([, line = '']) => line.replaceAll(/'[^']*'/g, 'TEXT').replace(/'.*/, ''));
 }
 
