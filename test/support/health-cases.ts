@@ -189,7 +189,7 @@ export function snapshotAfter(change: Change): Snapshot {
     });
   const view = healthyView({
     members: present.map(keyFor),
-    config: configKey({ synchronous_mode: true, ...(change.config ?? { kornak: LIMITS }) }),
+    config: configKey({ synchronous_mode: true, kornak: LIMITS, ...change.config }),
     sync: { value: syncOf('a', ['b'], 0), revision: 1 },
     status: { optime: at(1e9), slots: {}, retainSlots: NAMES },
     ...change.view,

@@ -257,7 +257,7 @@ export class Owner implements RunningOperation {
   }
 
   async #renew(): Promise<Lease> {
-    this.#lease = await this.#store.renew(this.#lease);
+    this.#lease = await this.#store.renew(this.#lease, this.#request.ttlMs);
     return this.#lease;
   }
 

@@ -192,14 +192,14 @@ export class Participant {
     this.#early = await linkEarly(this.#site, journal.to.major);
   }
 
-  async #link({ id, origin_limit: limit, manifest_version: manifestVersion }: StepOf<'link'>): Promise<true> {
+  async #link({ id, origin_limit: limit }: StepOf<'link'>): Promise<true> {
     const journal = await this.#journalAt(id, 'held');
     const { major, bin_dir: dir } = journal.to;
     const next = { ...this.#site, binaries: { dir, majorVersion: major } };
     const early = this.#early;
     this.#early = undefined;
     if (early === undefined) await removeNew(next, major, journal);
-    await receive(next, major, (name) => this.#fetch(name), { manifestVersion, early });
+    await receive(next, major, (name) => this.#fetch(name), early);
     await completeNew(next, journal, next.dataDir, originSettings(limit));
     await writeJournal(next, { ...journal, stage: 'linked' });
     return true;

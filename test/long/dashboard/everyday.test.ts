@@ -2,7 +2,6 @@
 import type { Page } from 'playwright-core';
 import { describe, expect, test } from 'vitest';
 import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
-import { ASYNC_CANDIDATE_CAPABILITY } from '../../../src/core/operations/leader-change.ts';
 import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import { emptyStatus } from '../../../src/features/backup/report.ts';
 import { memberLoad } from '../../../src/features/history/report/member-load.ts';
@@ -29,13 +28,14 @@ async function review(page: Page, from: string, to: string): Promise<void> {
 describe.skipIf(chromiumMissing !== undefined)('the dashboard', () => {
   const visit = mockVisits();
 
-  test('offers an asynchronous replica for a switchover, if the leader allows that and it may lead', async () => {
+  test('offers an asynchronous replica for a switchover, if it may lead and the leader is not Patroni', async () => {
     const cluster = new MockCluster();
+    cluster.members.pg1.data = { kornak: undefined };
     const { page } = await visit(cluster);
     await openPage(page, 'Actions');
     const offered = () => page.getByLabel('New primary').getByRole('option').allInnerTexts();
     expect(await offered()).toEqual(['pg2']);
-    cluster.members.pg1.data = { kornak: { protocol: 1, can: [ASYNC_CANDIDATE_CAPABILITY] } };
+    cluster.members.pg1.data = {};
     await expect.poll(offered, { timeout: 20_000 }).toEqual(['pg2', 'pg3']);
     cluster.members.pg3.answers = false;
     await expect.poll(offered, { timeout: 20_000 }).toEqual(['pg2']);

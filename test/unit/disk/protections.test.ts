@@ -79,7 +79,7 @@ const symptomsOf = (name: ConditionName, change: Change) =>
 
 test('doctor proposes the limits that nobody has chosen', () => {
   const commandFor = (config: object) => symptomsOf('limits_unset', { ...CAUSES.limits_unset, config })[0]?.commands;
-  expect(String(commandFor({}))).toMatch(/--pg temp_file_limit=10GB --set kornak.disk.reserve=auto/);
+  expect(String(commandFor({ kornak: {} }))).toMatch(/--pg temp_file_limit=10GB --set kornak.disk.reserve=auto/);
   const chosen = { kornak: { disk: { reserve: false } }, postgresql: { parameters: { temp_file_limit: -1 } } };
   expect(String(commandFor(chosen))).not.toMatch(/temp_file|reserve/);
 });

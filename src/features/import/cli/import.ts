@@ -55,11 +55,6 @@ function usage(reason: string): WrongUsage {
   return new WrongUsage(IMPORT_ERRORS.usage({ reason }));
 }
 
-/** Kornak 0.6 refuses the field, even if it is empty. */
-function acceptedIn({ acceptMissing }: ImportFlags): readonly string[] | undefined {
-  return acceptMissing.length === 0 ? undefined : acceptMissing;
-}
-
 function checkFlags(flags: ImportFlags): void {
   const forStart = [
     flags.passwordFile,
@@ -106,11 +101,10 @@ async function requestOf(from: string, flags: ImportFlags, { terminal }: Session
     follow: flags.follow,
     jobs: flags.jobs && Number(flags.jobs),
     locale: flags.locale,
-    accept_missing: acceptedIn(flags),
+    accept_missing: flags.acceptMissing,
     keep_grants: flags.keepGrants,
     allow_administered: flags.allowAdministered,
-    // An older primary refuses a field that it does not know.
-    exclude_objects: flags.excludeObject.length > 0 ? flags.excludeObject : undefined,
+    exclude_objects: flags.excludeObject,
     exclude_schemas: flags.excludeSchema,
     exclude_extensions: flags.excludeExtension,
   });
@@ -169,7 +163,7 @@ async function continueImport(run: Run): Promise<ImportResult | undefined> {
   if (!(await confirmPlan(shown, flags, run.session.terminal))) return undefined;
   const body = {
     database: status.database,
-    accept_missing: acceptedIn(flags),
+    accept_missing: flags.acceptMissing,
     discard_late_writes: flags.discardLateWrites,
     without_source: flags.withoutSource,
   };
