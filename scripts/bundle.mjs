@@ -10,8 +10,8 @@ const require = createRequire(import.meta.url);
 
 const SERVICES = { agent: 'agent', 'features-main': 'features', router: 'router', gate: 'router/gate' };
 /** The libraries that most starts of a program load. All others stay in node_modules. */
-const SERVICE_LIBRARIES = ['croner', 'yaml', 'zod'];
-const CLI_LIBRARIES = ['@bomb.sh/tab', 'commander', 'croner', 'picocolors', 'yaml', 'zod'];
+const SERVICE_LIBRARIES = ['@exodus/bytes', 'croner', 'p-limit', 'yaml', 'yocto-queue', 'zod'];
+const CLI_LIBRARIES = [...SERVICE_LIBRARIES, '@bomb.sh/tab', 'commander', 'picocolors'];
 /** Modules of Node.js that kornakctl imports but most commands never call. */
 const DEFERRED = /^node:(assert|child_process|crypto|dns\/promises|fs\/promises|https|readline|stream\/consumers|tls)$/;
 
@@ -135,7 +135,7 @@ function featureHost(outdir) {
 }
 
 function licenses(root, outdir) {
-  const texts = [...new Set([...CLI_LIBRARIES, ...SERVICE_LIBRARIES])].map((name) => {
+  const texts = CLI_LIBRARIES.map((name) => {
     const dir = join(root, 'node_modules', name);
     const file = readdirSync(dir).find((it) => /^licen[cs]e/i.test(it));
     const { version, license, author } = JSON.parse(readFileSync(join(dir, 'package.json'), 'utf8'));

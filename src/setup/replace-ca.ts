@@ -12,6 +12,7 @@ import {
   type KeyPair,
   RENEW_BEFORE_MS,
 } from '../features/admin/tls/certificates.ts';
+import { decodeText } from '../system/decode-text.ts';
 import { Refusal } from '../system/refusal.ts';
 import { shellQuote } from '../system/shell-quote.ts';
 import { hostsWith } from './cluster-file/cluster-spec.ts';
@@ -137,7 +138,7 @@ export async function chooseReplacement(
 /** Tries it out, because the first real certificate is issued only in the second phase. */
 async function givenAuthority({ caCert, caKey }: ReplaceCaOptions, now: Date): Promise<KeyPair | undefined> {
   if (caCert === undefined || caKey === undefined) return undefined;
-  const read = (path: string): Promise<string> => accessing(path, () => readFile(path, 'utf8'));
+  const read = async (path: string): Promise<string> => decodeText(await accessing(path, () => readFile(path)), path);
   // The certificate's file may hold the key too, which must not reach the hosts.
   const authority = { certificate: certificatesIn(await read(caCert)).join(''), key: await read(caKey) };
   const sample = await issueCertificate(authority, { commonName: 'sample', hosts: [] }, now);

@@ -20,6 +20,8 @@ export interface ProgramRun {
   readonly input?: string;
   /** Kills the program's remaining children when it exits. */
   readonly endsChildren?: true;
+  /** The default is UTF-8. With `latin1`, each character is one byte. */
+  readonly stdoutEncoding?: 'latin1';
   readonly onStdout?: (chunk: string) => void;
   readonly onStderr?: (chunk: string) => void;
 }
@@ -77,7 +79,7 @@ export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
         drainOutput(code, chunks, chunks === before ? quietLooks + 1 : 0),
       );
     };
-    child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
+    child.stdout.setEncoding(run.stdoutEncoding ?? 'utf8').on('data', (chunk: string) => {
       chunks += 1;
       stdout = (stdout + chunk).slice(-OUTPUT_CHARS_MAX);
       run.onStdout?.(chunk);

@@ -1,8 +1,8 @@
 // Tells a cluster file from a member's file. Every command does this, so it must stay cheap.
 import { readFileSync, statSync } from 'node:fs';
 import { namedFile } from '../../client/ctl-config.ts';
-import { decodeText } from '../../config/yaml/decode-text.ts';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
+import { decodeText } from '../../system/decode-text.ts';
 
 const BYTES_MAX = 2 ** 20;
 
@@ -20,7 +20,7 @@ function textOf(path: string): string {
   try {
     const stats = statSync(path);
     // A pipe can be read only once.
-    return stats.isFile() && stats.size <= BYTES_MAX ? decodeText(readFileSync(path)) : '';
+    return stats.isFile() && stats.size <= BYTES_MAX ? decodeText(readFileSync(path), path) : '';
   } catch {
     // The command reports this when it reads its configuration.
     return '';

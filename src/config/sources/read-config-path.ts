@@ -2,8 +2,8 @@ import { existsSync, readFile, stat } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { decodeText, UnsupportedEncoding } from '../../system/decode-text.ts';
 import { finding, type FindingKind } from '../finding.ts';
-import { decodeText } from '../yaml/decode-text.ts';
 import { LENGTH_MAX, TOO_LARGE } from '../yaml/limits.ts';
 import { readYaml, type YamlFile } from '../yaml/yaml-file.ts';
 import { CONFIG_PATHS } from '../../system/config-paths.ts';
@@ -43,8 +43,9 @@ async function readOne(path: string): Promise<YamlFile | 'directory'> {
     if (!state.isFile()) return refused(path, 'is neither a file nor a directory');
     // Check the size first, because readFile has no limit.
     if (state.size > LENGTH_MAX) return refused(path, TOO_LARGE, 'limitExceeded');
-    return readYaml(decodeText(await promisify(readFile)(path)), path);
+    return readYaml(decodeText(await promisify(readFile)(path), path), path);
   } catch (thrown) {
+    if (thrown instanceof UnsupportedEncoding) return refused(path, UnsupportedEncoding.reason, 'invalidEncoding');
     return refused(path, reasonFor(thrown));
   }
 }

@@ -3,6 +3,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
+import { decodeText, UnsupportedEncoding } from '../../system/decode-text.ts';
 import { errorCode } from '../checks/observed.ts';
 import { type Path, pathKey } from '../finding.ts';
 import { refuse, type Report, warn } from '../report.ts';
@@ -28,7 +29,10 @@ export async function withSecretFiles(report: Report, isWanted = (_name: string)
   return document;
 }
 
-/** The text of a file that holds one secret, without the line break and any blank lines after it. */
+/**
+ * The text of a file that holds one secret, without the line break and any blank lines after it. Setup stores and checksums such
+ * files unchanged, so its copies can still have a byte order mark.
+ */
 export function secretFromText(text: string): string {
   return text.replace(/^\ufeff/, '').replace(/[\r\n]\s*$/, '');
 }
@@ -47,7 +51,7 @@ async function secretAt(report: Report, path: Path): Promise<string | undefined>
     const found = await stat(file);
     if (!found.isFile() || found.size > BYTES_MAX)
       return fail(`${file} is not a regular file of at most ${BYTES_MAX} bytes`);
-    const secret = secretFromText(await readFile(file, 'utf8'));
+    const secret = secretFromText(decodeText(await readFile(file), file));
     if (secret === '') return fail(`${file} is empty`);
     if (/[\r\n\0]/.test(secret)) return fail(`${file} must contain a single line of text`);
     if (secret !== secret.trim())
@@ -63,6 +67,7 @@ async function secretAt(report: Report, path: Path): Promise<string | undefined>
       });
     return secret;
   } catch (error) {
+    if (error instanceof UnsupportedEncoding) return fail(`${file} ${UnsupportedEncoding.reason}; save it as UTF-8`);
     return fail(`${file} cannot be read (${errorCode(error)})`);
   }
 }

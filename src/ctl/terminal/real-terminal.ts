@@ -2,8 +2,8 @@ import { createInterface, type Interface } from 'node:readline';
 import { createReadStream } from 'node:fs';
 import { isatty } from 'node:tty';
 import colours from 'picocolors';
-import { decodeText } from '../../config/yaml/decode-text.ts';
 import { oneLine, printable } from '../../core/basics/one-line.ts';
+import { decodeText, UnsupportedEncoding } from '../../system/decode-text.ts';
 import { ProgressLine } from '../output/progress-line.ts';
 import { Aborted } from './terminal.ts';
 import { INPUT_BYTES_MAX, InputTooLarge, readInput } from '../../system/read-input.ts';
@@ -101,9 +101,10 @@ export class RealTerminal implements Terminal {
 
   async read(file: string): Promise<string> {
     try {
-      if (file !== '-') return decodeText(await readInput(createReadStream(file), file));
-      return decodeText(await this.#progress.without(() => readInput(process.stdin, STDIN)));
+      if (file !== '-') return decodeText(await readInput(createReadStream(file), file), file);
+      return decodeText(await this.#progress.without(() => readInput(process.stdin, STDIN)), STDIN);
     } catch (error) {
+      if (error instanceof UnsupportedEncoding) throw error;
       if (error instanceof InputTooLarge) throw tooLarge(error);
       throw new Refusal(
         CTL_ERRORS.fileUnreadable({ file, detail: error instanceof Error ? error.message : String(error) }),

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { decodeText } from '../../config/yaml/decode-text.ts';
+import { decodeText } from '../../system/decode-text.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 
@@ -17,7 +17,7 @@ export function edited(text: string, name: string): string {
     const ended = ran(chosen === '' ? ['editor', 'vi'] : [chosen], file);
     if (ended === undefined) throw new Refusal(CTL_ERRORS.noEditor());
     if (ended !== 0) throw new Refusal(CTL_ERRORS.editorFailed({ status: ended }));
-    return decodeText(readFileSync(file));
+    return decodeText(readFileSync(file), 'the edited file');
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

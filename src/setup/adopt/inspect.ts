@@ -13,6 +13,7 @@ import { parameterText } from '../../core/settings/parameter-text.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
 import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { sessionOptions } from '../../postgres/access/sql/session-settings.ts';
+import { decodeText } from '../../system/decode-text.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { lastLines } from '../../system/run-program.ts';
 import { shellCommand, shellQuote } from '../../system/shell-quote.ts';
@@ -326,7 +327,7 @@ function filesOn(place: Place): RuleFiles {
   const run = async (program: string, path: string): Promise<string | undefined> => {
     const command = `text=$(runuser -u postgres -- ${program} ${shellQuote(path)} | base64 -w0) && echo ":$text"`;
     const output = (await readSections(place, { output: command }))('output');
-    return output === '' ? undefined : decoded(output.slice(1));
+    return output === '' ? undefined : decodeText(Buffer.from(output.slice(1), 'base64'), path);
   };
   return { read: (path) => run('cat', path), list: async (dir) => linesOf((await run('ls -pL', dir)) ?? '') };
 }

@@ -13,7 +13,6 @@ import type { LocalInfo } from '../../config/settings/declaration.ts';
 import { locate, mapAt } from '../../config/sources/config-document.ts';
 import { readConfigPath } from '../../config/sources/read-config-path.ts';
 import { NEWEST_MAJOR } from '../../core/basics/major-versions.ts';
-import { decodeText } from '../../config/yaml/decode-text.ts';
 import { readYaml, type YamlFile } from '../../config/yaml/yaml-file.ts';
 import { yamlLines } from '../../config/yaml/yaml-text.ts';
 import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
@@ -23,6 +22,7 @@ import { serverParameters } from '../../core/settings/server-parameters.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { groupName, GROUPS } from '../../features/admin/roles/groups.ts';
 import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
+import { decodeText } from '../../system/decode-text.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, PORTS, SYSTEM_ROLES, type UserSpec } from './cluster-spec.ts';
 import { CLUSTER_FILE, type ClusterFile } from './declarations.ts';
@@ -62,7 +62,7 @@ export async function readClusterFile(path: string): Promise<ClusterSpec> {
   // The file may have come from a node, whose copy belongs to postgres.
   if (spec.ssh.configFile !== undefined && postgresIfItControls(spec.ssh.configFile) !== undefined)
     throw new Refusal(SECRETS_ERRORS.unsafeSshConfig({ path: spec.ssh.configFile }));
-  return { ...spec, text: decodeText(await readFile(path)) };
+  return { ...spec, text: decodeText(await readFile(path), path) };
 }
 
 export function decodeClusterText(text: string, path: string): ClusterSpec {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { formatFinding } from '../../../src/config/finding.ts';
-import { decodeText } from '../../../src/config/yaml/decode-text.ts';
 import { readYaml } from '../../../src/config/yaml/yaml-file.ts';
+import { decodeText } from '../../../src/system/decode-text.ts';
 
 /** Plain scalars as Patroni's loader reads them. */
 const SCALARS: readonly (readonly [string, unknown])[] = [
@@ -67,28 +67,27 @@ test.each(REFUSED)('%s is refused without quoting the file, which may contain pa
 });
 
 const TEXT = 'tags:\n  site: Zürich 東京 🐘\n';
-const utf32 = (text: string): Buffer => Buffer.from(Uint32Array.from(text, (char) => char.codePointAt(0) ?? 0).buffer);
 const reported = (text: string): readonly string[] => readYaml(text, 'f').findings.map(formatFinding);
 
 test.each([
   ['UTF-8 with a byte order mark', Buffer.from(`\uFEFF${TEXT}`)],
   ['UTF-16LE', Buffer.from(`\uFEFF${TEXT}`, 'utf16le')],
   ['UTF-16BE', Buffer.from(`\uFEFF${TEXT}`, 'utf16le').swap16()],
-  ['UTF-16LE without a byte order mark', Buffer.from(TEXT, 'utf16le')],
-  ['UTF-16BE without a byte order mark', Buffer.from(TEXT, 'utf16le').swap16()],
-  ['UTF-32LE', utf32(`\uFEFF${TEXT}`)],
-  ['UTF-32BE', utf32(TEXT).swap32()],
+  ['UTF-8 with two byte order marks', Buffer.from(`\uFEFF\uFEFF${TEXT}`)],
   ['CRLF line ends', Buffer.from(TEXT.replaceAll('\n', '\r\n'))],
   ['CR line ends', Buffer.from(TEXT.replaceAll('\n', '\r'))],
   ['Latin-1 only in a comment', Buffer.concat([Buffer.from('# café\n', 'latin1'), Buffer.from(TEXT)])],
 ])('reads %s', (_, bytes) => {
-  expect(readYaml(decodeText(bytes), 'f')).toMatchObject({ map: { tags: { site: 'Zürich 東京 🐘' } }, findings: [] });
+  expect(readYaml(decodeText(bytes, 'f'), 'f')).toMatchObject({
+    map: { tags: { site: 'Zürich 東京 🐘' } },
+    findings: [],
+  });
 });
 
 test.each(['a: 1\nb: café', 'a: 1\nb: "café"', 'a: 1\ncafé: 2', 'a:\n\u00a0\u00a0- b'])(
   'names the encoding and the line of %j in Latin-1',
   (text) => {
-    expect(reported(decodeText(Buffer.from(text, 'latin1')))).toEqual([
+    expect(reported(decodeText(Buffer.from(text, 'latin1'), 'f'))).toEqual([
       expect.stringMatching(/not valid UTF-8.* line 2 /),
     ]);
   },

@@ -1,7 +1,7 @@
 // How a mask file is split, and which files are refused.
 import { expect, test } from 'vitest';
-import { decodeText } from '../../../src/config/yaml/decode-text.ts';
 import { statementsOf } from '../../../src/features/dump/mask/statements.ts';
+import { decodeText } from '../../../src/system/decode-text.ts';
 
 const split = (sql: string) => statementsOf({ file: 'mask.sql', sql });
 
@@ -27,14 +27,14 @@ test.each([
   ['UTF-16 with CRLF', Buffer.from(`\uFEFF${TEXT.replaceAll('\n', '\r\n')}`, 'utf16le')],
   ['CR', Buffer.from(TEXT.replaceAll('\n', '\r'))],
 ])('a file in %s has the same statements and lines', (_, bytes) => {
-  expect(split(decodeText(bytes))).toEqual([
+  expect(split(decodeText(bytes, 'f'))).toEqual([
     { line: 2, sql: "update t\n  set a = 'Müller\n'" },
     { line: 6, sql: 'delete from u' },
   ]);
 });
 
 test('a comment may have another encoding', () => {
-  expect(split(decodeText(Buffer.from('-- für\nselect 1', 'latin1')))).toEqual([{ line: 2, sql: 'select 1' }]);
+  expect(split(decodeText(Buffer.from('-- für\nselect 1', 'latin1'), 'f'))).toEqual([{ line: 2, sql: 'select 1' }]);
 });
 
 test.each([
@@ -46,7 +46,7 @@ test.each([
   ['do $a$ begin end $b$', 'line 1 opens $a$'],
   ['begin;\ndelete from t;\nROLLBACK;', 'line 3 would discard'],
   ["begin; delete from t; prepare transaction 'x'", 'line 1 would discard'],
-  [decodeText(Buffer.from(TEXT, 'latin1')), 'line 3 is not valid text'],
+  [decodeText(Buffer.from(TEXT, 'latin1'), 'f'), 'line 3 is not valid text'],
   [' '.repeat(500_001), 'larger than 500 kB'],
 ])('refused file %#', (sql, reason) => {
   expect(() => split(sql)).toThrow(

@@ -17,7 +17,7 @@ test('comments and other sections stay as they were written', () => {
 });
 
 test.each([
-  '\uFEFFetcd:\r\n  host: old\r\nname: a',
+  'etcd:\r\n  host: old\r\nname: a',
   '---\n  etcd: {host: old} # note\n  name: a\n',
   '{"etcd": {"host": "old"}, "raft": {}, "name": "a"}',
   'consul:\nname: a\nzookeeper:\n  hosts:\n  - z1\n  # - z2\n',

@@ -43,7 +43,7 @@ const DISCARDS_CHANGES = /^(abort|prepare transaction|rollback(?! ((work|transac
 export function statementsOf(mask: Mask): readonly Statement[] {
   if (Buffer.byteLength(mask.sql) > MASK_BYTES_MAX)
     throw unusable(mask, `it is larger than ${MASK_BYTES_MAX / 1000} kB`);
-  const text = mask.sql.replace(/^\uFEFF+/, '').replaceAll(/\r+\n|\r/g, '\n');
+  const text = mask.sql.replaceAll(/\r+\n|\r/g, '\n');
   const statements = groupsOf(tokensOf(mask, text)).flatMap((tokens) => {
     const [first] = tokens;
     const last = tokens.at(-1);

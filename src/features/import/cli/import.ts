@@ -78,7 +78,7 @@ function checkFlags(flags: ImportFlags): void {
 }
 
 async function passwordIn(file: string, terminal: Session['terminal']): Promise<string> {
-  const password = (await terminal.read(file)).replaceAll(/^\uFEFF|[\r\n]+$/g, '');
+  const password = (await terminal.read(file)).replace(/[\r\n]+$/, '');
   if (password === '') throw usage(`the password file ${file} is empty`);
   return password;
 }

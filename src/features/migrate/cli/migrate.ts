@@ -6,7 +6,6 @@ import { operatorIdentity, operatorOrigin } from '../../../client/operator-ident
 import { Operations } from '../../../client/record/operations.ts';
 import { OTHER_STORES } from '../../../config/review/review-stores.ts';
 import type { ConfigDocument } from '../../../config/sources/config-document.ts';
-import { decodeText } from '../../../config/yaml/decode-text.ts';
 import { keysFor } from '../../../core/layout/keys.ts';
 import { oneLine } from '../../../core/basics/one-line.ts';
 import type { GlobalOptions } from '../../../ctl/command-definition.ts';
@@ -16,6 +15,7 @@ import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { MIGRATE_ERRORS } from '../../../errors/features/migrate.ts';
 import { etcdOptionsOf } from '../../../store/etcd-access.ts';
 import { EtcdStore } from '../../../store/etcd-store.ts';
+import { decodeText } from '../../../system/decode-text.ts';
 import { PROCESS_CLOCK } from '../../../system/process-clock.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { systemAuthorities } from '../../../system/trust-store.ts';
@@ -123,7 +123,7 @@ async function printFile(flags: MigrateFlags, terminal: Terminal): Promise<void>
     throw new Refusal(
       MIGRATE_ERRORS.unusableFile({ detail: "-c must name the one file that has the old store's section" }),
     );
-  const text = convertFile(decodeText(await readFile(configFile)), configFile, etcd3);
+  const text = convertFile(decodeText(await readFile(configFile), configFile), configFile, etcd3);
   for (const line of reviewSettings(converted)) terminal.talk(`Warning: ${line}`);
   terminal.out(text.replace(/\n$/, ''));
 }

@@ -7,6 +7,7 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { SystemAccount } from '../../../system/as-account.ts';
 import { atMost, type Deadline } from '../../../system/deadline.ts';
+import { decodeText } from '../../../system/decode-text.ts';
 import { lastLines, runProgram } from '../../../system/run-program.ts';
 import { storedFile } from '../../../system/stored-file.ts';
 import { ensureDirectory, readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
@@ -114,8 +115,9 @@ async function readSecret(
   deadline: Deadline,
 ): Promise<Redacted<string>> {
   const args = ['-c', '16384', '--', path];
-  const result = await runProgram({ program: 'head', args, runAs, deadline: atMost(deadline, READ_SECRET_MS) });
-  const line = result.stdout.replace(/^\uFEFF/, '').trim();
+  const limit = atMost(deadline, READ_SECRET_MS);
+  const result = await runProgram({ program: 'head', args, runAs, deadline: limit, stdoutEncoding: 'latin1' });
+  const line = decodeText(Buffer.from(result.stdout, 'latin1'), path).trim();
   if (result.code === 0 && /^.+$/.test(line)) return new Redacted(line);
   const detail =
     result.code === 0
