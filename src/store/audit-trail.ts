@@ -1,4 +1,5 @@
 // The audit trail of recent requests. It has its own journal, so that requests never displace the events of a failover.
+import pLimit from 'p-limit';
 import { type Batch, expiredKeys, RETAINED_BYTES, takeBatch } from '../core/layout/journal.ts';
 import type { AuditEntry } from '../core/model/audit-entry.ts';
 import type { Store } from '../ports/store.ts';
@@ -14,7 +15,7 @@ export class AuditTrail<Entry extends { readonly wallAt: string } = AuditEntry> 
   #waiting: readonly Entry[] = [];
   /** Kept unchanged until etcd confirms it, so that a retry writes the same key. */
   #unconfirmed: Batch | undefined;
-  #writing = Promise.resolve();
+  readonly #inTurn = pLimit(1);
 
   constructor(store: Pick<Store, 'range' | 'txn'>, root: string) {
     this.#store = store;
@@ -24,8 +25,7 @@ export class AuditTrail<Entry extends { readonly wallAt: string } = AuditEntry> 
   /** Best effort, and never rejects. What etcd does not accept now is written with the next entry. */
   add(entry: Entry): Promise<void> {
     this.#waiting = [...this.#waiting, entry].slice(-WAITING_MAX);
-    this.#writing = this.#writing.then(() => this.#write()).catch(() => undefined);
-    return this.#writing;
+    return this.#inTurn(() => this.#write()).catch(() => undefined);
   }
 
   async #write(): Promise<void> {

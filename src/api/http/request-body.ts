@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { isRecord } from '../../core/basics/json-record.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import type { Problem } from '../../errors/problem.ts';
+import { readInput } from '../../system/read-input.ts';
 import { type Answer, errorText, page } from './answer.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -36,13 +37,8 @@ export async function readBody(
 
 /** Undefined if the client disconnected. Node.js never delivers more than Content-Length. */
 async function readBytes(request: IncomingMessage): Promise<Buffer | undefined> {
-  const chunks: Buffer[] = [];
-  try {
-    for await (const chunk of request) if (Buffer.isBuffer(chunk)) chunks.push(chunk);
-  } catch {
-    return undefined;
-  }
-  return request.complete ? Buffer.concat(chunks) : undefined;
+  const bytes = await readInput(request, 'the request').catch(() => undefined);
+  return request.complete ? bytes : undefined;
 }
 
 function objectFrom(written: string, mayBeEmpty: boolean): JsonObject | undefined {

@@ -1,5 +1,6 @@
 // Runs one operation and keeps its record. The owner holds the record for as long as etcd has it as running. An expired lease alone
 // does not end that: the owner continues after an outage, unless a conflicting operation has closed the record meanwhile.
+import pLimit from 'p-limit';
 import type { TaskProgress } from '../../core/model/task.ts';
 import { admit, changeOf, whyNotCancellable } from '../../core/operations/admission.ts';
 import { excludedBy } from '../../core/operations/kinds.ts';
@@ -59,7 +60,7 @@ export class Owner implements RunningOperation {
   #abortedAs: 'cancelled' | 'interrupted' | undefined;
   /** Without etcd, the point of no return can be passed although a cancellation is stored. */
   #isPastReturn = false;
-  #writes: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = pLimit(1);
 
   constructor(store: RecordStore, origin: Origin, request: OperationRequest) {
     const { kind, detail, data, requestedBy = origin.requestedBy, parent = origin.parent } = request;
@@ -296,8 +297,7 @@ export class Owner implements RunningOperation {
   async #persist(patienceMs: number, attempt: () => Promise<boolean>, optionalMs = 0): Promise<void> {
     if (this.#request.isLocal === true) return;
     const isOptional = this.#request.withoutEtcd === 'continue' && this.#record.is_queued !== true;
-    const done = this.#writes.then(() => this.#store.retry(isOptional ? optionalMs : patienceMs, attempt));
-    this.#writes = done.catch(() => undefined);
+    const done = this.#inTurn(() => this.#store.retry(isOptional ? optionalMs : patienceMs, attempt));
     await done.catch((error: unknown) => {
       if (!isOptional || !(error instanceof RecordUnavailable)) throw error;
     });

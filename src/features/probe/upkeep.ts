@@ -1,5 +1,6 @@
 // Decides when the primary repairs the roles. PgBouncer's is repaired only on request, because that reaches into users' databases.
 // Only a database without the lookup function gets it unasked.
+import pLimit from 'p-limit';
 import type { FeatureContext, LocalMember } from '../feature.ts';
 import { NewDatabases } from '../routing/pgbouncer/new-databases.ts';
 import { probeStatus } from './current-status.ts';
@@ -14,7 +15,7 @@ export class Upkeep {
   readonly #member: LocalMember;
   #checked: { readonly term: number | undefined; readonly atMs: number } | undefined;
   #databases: { readonly term: number | undefined; readonly known: NewDatabases } | undefined;
-  #running: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = pLimit(1);
 
   constructor(context: FeatureContext<'probe'>, member: LocalMember) {
     this.#context = context;
@@ -60,9 +61,7 @@ export class Upkeep {
   }
 
   async #alone(repair: () => Promise<readonly string[]>): Promise<readonly string[]> {
-    const running = this.#running.then(repair, repair);
-    this.#running = running;
-    const changes = await running;
+    const changes = await this.#inTurn(repair);
     if (changes.length > 0) this.#context.publish({ kind: 'probe.repaired', text: changes.join('; ') });
     return changes;
   }

@@ -1,4 +1,5 @@
 // One member's part in an upgrade: the steps that the primary asks for, and the end, which each member finds by itself.
+import pLimit from 'p-limit';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { lastRestore, UPGRADE } from '../../core/model/restore.ts';
 import { deadlineIn, poll, within } from '../../system/deadline.ts';
@@ -45,7 +46,8 @@ export function stopOf({ context }: Site, id: string, kind = UPGRADE): ClusterSt
 
 export class Participant {
   readonly #site: Site;
-  #queue: Promise<unknown> = Promise.resolve();
+  /** For everything that changes the journal or the directories. */
+  readonly exclusively = pLimit(1);
   #step: { readonly name: string; readonly result: Promise<Result>; isRunning: boolean } | undefined;
   #key: Buffer | undefined;
   #early: EarlyLinks | undefined;
@@ -64,13 +66,6 @@ export class Participant {
       this.#step = started;
     }
     return within(this.#step.result, deadlineIn(this.#site.context.clock, ANSWER_MS));
-  }
-
-  /** For everything that changes the journal or the directories. */
-  exclusively<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#queue.then(work);
-    this.#queue = Promise.allSettled([result]);
-    return result;
   }
 
   /** Follows the outcome in etcd, if there is one. */

@@ -1,6 +1,7 @@
 // Changes the password with which PgBouncer looks up the others. A role has one password, and a failed lookup disconnects clients, so
 // every PgBouncer pauses from before the role changes until it has loaded its new file.
 import { setTimeout as sleep } from 'node:timers/promises';
+import pLimit from 'p-limit';
 import { Redacted } from '../../core/model/redacted.ts';
 import { replaceFiles } from '../../features/admin/replace-files.ts';
 import { sqlOn } from '../../features/host/run-sql.ts';
@@ -38,7 +39,7 @@ class PoolerSwitch {
   readonly #request: Request;
   readonly #switched = new AbortController();
   #pausing: AdminConsole | undefined;
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = pLimit(1);
   #fallback: Promise<unknown> = Promise.resolve();
 
   constructor(request: Request) {
@@ -105,12 +106,6 @@ class PoolerSwitch {
     this.#pausing.close();
     await this.#onConsole((admin) => admin.resume());
     this.#pausing = undefined;
-  }
-
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const result = this.#queue.then(work, work);
-    this.#queue = result;
-    return result;
   }
 
   async #onConsole(work: (admin: AdminConsole) => Promise<unknown>): Promise<void> {

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { gzipSync } from 'node:zlib';
+import pLimit from 'p-limit';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
@@ -56,7 +57,7 @@ export class HostSession {
   #channel: Channel | undefined;
   #lines: AsyncIterator<string> | undefined;
   #whyClosed: string | undefined;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = pLimit(1);
 
   constructor(target: CallTarget) {
     this.#target = target;
@@ -67,9 +68,7 @@ export class HostSession {
     request: NoInfer<Request>,
     options: CallOptions = {},
   ): Promise<CallResult<Response>> {
-    const result = this.#last.then(() => this.#ask(call, request, options));
-    this.#last = result;
-    return result;
+    return this.#inTurn(() => this.#ask(call, request, options));
   }
 
   close(why = 'the connection was closed'): void {

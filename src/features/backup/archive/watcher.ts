@@ -1,5 +1,6 @@
 // Follows the local server and the repository.
 import { join } from 'node:path';
+import pLimit from 'p-limit';
 import { locationOf } from '../../../config/features/backup-repository.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
@@ -59,7 +60,7 @@ export class Watcher {
   /** The repository and timeline that `inspection` describes. */
   #described: string | undefined;
   #inspected: { readonly situation: string; readonly nextAtMs: number } | undefined;
-  #inspecting: Promise<unknown> = Promise.resolve();
+  readonly betweenInspections = pLimit(1);
   readonly #lacking: Lacking = new Map();
   readonly #scan: SavedScan;
   #isSupplying = false;
@@ -171,12 +172,6 @@ export class Watcher {
         if (!(error instanceof ListingFailure)) throw error;
       });
     return this.betweenInspections(() => readBackups(this.#setup, this.assertReady(), this.inspection));
-  }
-
-  betweenInspections<Result>(work: () => Promise<Result>): Promise<Result> {
-    const next = this.#inspecting.then(work);
-    this.#inspecting = next.catch(() => undefined);
-    return next;
   }
 
   /** After a change, or when the last inspection is old. */

@@ -1,5 +1,6 @@
 // Logins and their sessions. Sessions are kept in memory, so they end when the process does.
 import { randomBytes } from 'node:crypto';
+import pLimit from 'p-limit';
 import type { DashboardUser } from '../../../config/features/dashboard.ts';
 import type { Role } from '../protocol.ts';
 import { DECOY_HASH, isPassword } from './passwords.ts';
@@ -26,7 +27,7 @@ function newToken(): string {
 export class Sessions {
   readonly #users: () => readonly DashboardUser[];
   readonly #sessions = new Map<string, StoredSession>();
-  #checks: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = pLimit(1);
 
   constructor(users: () => readonly DashboardUser[]) {
     this.#users = users;
@@ -40,9 +41,8 @@ export class Sessions {
   async logIn(name: string, password: string): Promise<string | undefined> {
     const user = this.#users().find((each) => each.name === name);
     // One check at a time, because each takes a thread of the pool that the other features need for files and DNS.
-    const check = this.#checks.then(() => isPassword(password, user?.password.reveal() ?? DECOY_HASH));
-    this.#checks = check.catch(() => undefined);
-    if (!(await check) || user === undefined) return undefined;
+    const isRight = await this.#inTurn(() => isPassword(password, user?.password.reveal() ?? DECOY_HASH));
+    if (!isRight || user === undefined) return undefined;
     const [oldest] = this.#sessions.keys();
     if (oldest !== undefined && this.#sessions.size >= SESSIONS_MAX) this.#sessions.delete(oldest);
     const token = newToken();

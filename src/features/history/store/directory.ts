@@ -2,6 +2,7 @@
 import { constants } from 'node:fs';
 import { open, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import pLimit from 'p-limit';
 import { ensureDirectory, type FileOwner } from '../../../system/write-file.ts';
 
 const WAITING_MAX = 50;
@@ -10,8 +11,7 @@ const APPEND = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | con
 export class Directory {
   readonly #path: string;
   readonly #owner: FileOwner | undefined;
-  #last: Promise<unknown> = Promise.resolve();
-  #waiting = 0;
+  readonly #queue = pLimit(1);
 
   constructor(path: string, owner?: FileOwner) {
     this.#path = path;
@@ -54,11 +54,8 @@ export class Directory {
   }
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#waiting >= WAITING_MAX) return Promise.reject(new Error(`the disk of ${this.#path} does not answer`));
-    this.#waiting += 1;
-    const result = this.#last.then(work).finally(() => (this.#waiting -= 1));
-    this.#last = Promise.allSettled([result]).then(() => undefined);
-    return result;
+    const isFull = this.#queue.activeCount + this.#queue.pendingCount >= WAITING_MAX;
+    return isFull ? Promise.reject(new Error(`the disk of ${this.#path} does not answer`)) : this.#queue(work);
   }
 }
 

@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import pLimit from 'p-limit';
 import type { FollowTarget, ServerSettings } from '../../../core/model/job.ts';
 import { masked } from '../../../core/settings/mask.ts';
 import type { SettingMap } from '../../../core/settings/read-settings.ts';
@@ -75,7 +76,7 @@ const FEEDBACK = 'hot_standby_feedback';
  */
 export class ConfigurationFiles {
   readonly #options: PostgresOptions;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = pLimit(1);
   /** The last write, once it has finished. */
   #written: { readonly wanted: Configuration; readonly result: WrittenConfiguration; isLoaded: boolean } | undefined;
   #writes = 0;
@@ -131,7 +132,7 @@ export class ConfigurationFiles {
     this.#writes += 1;
     if (!namesStandbys(wanted)) this.#syncPeriod = undefined;
     const writes = this.#writes;
-    const written = this.#last.then(async () => {
+    return this.#inTurn(async () => {
       const reads = new SharedReads(this.#reads);
       this.#reads = reads;
       const closure = { toReject: this.#rolesToReject(), isElected: this.#isElected() };
@@ -141,8 +142,6 @@ export class ConfigurationFiles {
       if (writes === this.#writes) this.#written = { wanted, result, isLoaded: false };
       return result;
     });
-    this.#last = written.catch(() => {}); // The caller gets the error.
-    return written;
   }
 
   /**

@@ -1,6 +1,7 @@
 // The WAL that a former primary has left unarchived. A standby would delete it, so each file gets a second name in a directory below
 // pg_wal. The record is in the state directory, and so outlasts a rewind or a clone.
 import { join } from 'node:path';
+import pLimit from 'p-limit';
 import { z } from 'zod';
 import { storedFile } from '../../../system/stored-file.ts';
 import type { PostgresOptions } from '../base/options.ts';
@@ -26,7 +27,7 @@ const FILE = storedFile({ version: 1, schema: BACKLOG, ifUnreadable: 'ignore', a
 
 const LOSS_SHOWN_MS = 86_400_000;
 
-let changing: Promise<unknown> = Promise.resolve();
+const inTurn = pLimit(1);
 
 export function backlogRecordIn(stateDir: string): string {
   return join(stateDir, 'archive-backlog.json');
@@ -42,13 +43,10 @@ export function changeBacklog(
   { stateDir, runAs }: Pick<PostgresOptions, 'stateDir' | 'runAs'>,
   change: (backlog: Backlog) => Partial<Backlog> | Promise<Partial<Backlog>>,
 ): Promise<void> {
-  const write = async (): Promise<void> => {
+  return inTurn(async () => {
     const before = await readBacklog(stateDir);
     await FILE.write(backlogRecordIn(stateDir), { ...before, ...(await change(before)) }, runAs);
-  };
-  const done = changing.then(write, write);
-  changing = done;
-  return done;
+  });
 }
 
 export function walFilesOf(names: readonly string[]): WalFiles {

@@ -2,6 +2,7 @@
 import { type FSWatcher, watch } from 'node:fs';
 import { basename, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import pLimit from 'p-limit';
 import type { ControlData, LocalPostgres, LostFiles, PostmasterId } from '../../../core/model/local-postgres.ts';
 import type { Job, JobOutcome } from '../../../core/model/job.ts';
 import { jobHas } from '../../../core/model/job-kinds.ts';
@@ -56,7 +57,7 @@ export class LostFilesWatch {
   #isLoaded = false;
   #isStopping = false;
   #warned: string | undefined;
-  #saved: Promise<void> = Promise.resolve();
+  readonly #inTurn = pLimit(1);
 
   constructor(options: PostgresOptions, onChange: (what: string) => void) {
     this.#options = options;
@@ -191,7 +192,7 @@ export class LostFilesWatch {
     if (isDeepStrictEqual(record, this.#record)) return;
     this.#record = record;
     const save = (): Promise<void> => saveLostFiles(this.#options, this.#record);
-    this.#saved = this.#saved.then(save).catch((error: unknown) => this.#warn('write', error));
+    void this.#inTurn(save).catch((error: unknown) => this.#warn('write', error));
   }
 
   #warn(action: keyof typeof ACTIONS, error: unknown): undefined {
