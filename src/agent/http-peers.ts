@@ -4,7 +4,6 @@ import { request as requestTls } from 'node:https';
 import type { PeerAnswer } from '../core/model/observation.ts';
 import { unknown } from '../core/model/seen.ts';
 import type { Clock } from '../ports/clock.ts';
-import { patienceOf } from '../api/http/after-reading.ts';
 import { apiClient, type ApiClientOptions, httpUrlFrom, trust, withPath } from '../api/client.ts';
 import { heartbeatClient, type HeartbeatStream } from '../api/peers/heartbeat-client.ts';
 import type { PostgresSign } from '../core/model/leader-signs.ts';
@@ -12,6 +11,7 @@ import type { Upstream } from '../core/model/local-postgres.ts';
 import type { BeatSink, ForgetRequest, Peers, GrantAnswer, GrantRequest } from '../ports/peers.ts';
 import { forgetBody, grantBody } from '../api/peers/failsafe-body.ts';
 import { peerAnswerFrom } from '../api/peers/peer-status.ts';
+import { patienceOf } from '../system/after-reading.ts';
 import { probePostgres } from './probe-postgres.ts';
 
 const bodyBytesMax = 1_048_576;

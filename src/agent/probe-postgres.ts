@@ -1,9 +1,9 @@
 // Checks that a PostgreSQL server is alive by sending an SSLRequest, without logging in. A server that can no longer fork does
 // not reply. The probe adds a line to the server's log only if the server has TLS enabled.
 import { connect } from 'node:net';
-import { afterReading } from '../api/http/after-reading.ts';
 import type { PostgresSign } from '../core/model/leader-signs.ts';
 import type { Upstream } from '../core/model/local-postgres.ts';
+import { afterReading } from '../system/after-reading.ts';
 
 /** The length (8) and the SSLRequest code. */
 const SSL_REQUEST = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47]);

@@ -1,6 +1,6 @@
-import { afterReading } from '../api/http/after-reading.ts';
 import { openUptimeClock, uptimeStepMs } from '../guard/uptime-clock.ts';
 import type { CancelTimer, Clock } from '../ports/clock.ts';
+import { afterReading } from '../system/after-reading.ts';
 
 const delayMsMax = 2_147_483_647;
 /** /proc/uptime is read at least this often while the clock is in use. */

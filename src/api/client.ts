@@ -4,13 +4,15 @@ import { type ClientRequest, request as httpRequest, type IncomingMessage, type 
 import { type Agent, request as httpsRequest } from 'node:https';
 import type { OnReadOpts } from 'node:net';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
+import { withoutBrackets } from '../core/basics/host-brackets.ts';
+import { afterReading } from '../system/after-reading.ts';
 import { readInput, readInputSync } from '../system/read-input.ts';
 import type { Redacted } from '../core/model/redacted.ts';
 import type { Problem } from '../errors/problem.ts';
+import { tryConnecting } from '../system/tcp-probe.ts';
 import { causeFromHeader } from './http/cause-header.ts';
 import { compactJson } from '../core/layout/compact-json.ts';
-import { afterReading } from './http/after-reading.ts';
-import { KeptConnections, tryConnecting } from './kept-connections.ts';
+import { KeptConnections } from './kept-connections.ts';
 import type { BasicAuthentication } from './security/access.ts';
 import { systemAuthorities } from '../system/trust-store.ts';
 
@@ -122,11 +124,11 @@ async function callWithBestConnection(call: ApiCall, options: ApiClientOptions):
   pools.set(options, pool);
   if (!pool.has(target) || call.checksPort !== true) return callOnce(call, options, pool.agent);
   const endS = process.uptime() + call.budgetMs / 1000;
-  const port = await tryConnecting(target, call.budgetMs);
-  if (port === 'silent') return lateReply(call.budgetMs);
+  const { kind } = await tryConnecting(withoutBrackets(target.hostname), Number(target.port || 443), call.budgetMs);
+  if (kind === 'silent') return lateReply(call.budgetMs);
   const budgetMs = Math.max(0, 1000 * (endS - process.uptime()));
   // After a failure, a new connection reports the cause.
-  return callOnce({ ...call, budgetMs }, options, port === 'accepted' && pool.agent);
+  return callOnce({ ...call, budgetMs }, options, kind === 'accepted' && pool.agent);
 }
 
 function lateReply(budgetMs: number): ApiReply {

@@ -1,9 +1,8 @@
 // The TLS connections that stay open between periodic calls. A handshake costs both sides several times as much as a request.
 import { Agent } from 'node:https';
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
-import { afterReading } from './http/after-reading.ts';
 import { KEPT_OPEN_MS } from './http/connections.ts';
 
 /** The client closes first, so that no request meets a connection that the server is closing. */
@@ -36,19 +35,4 @@ export class KeptConnections {
     this.#expiryMs.set(socket, atMs);
     return atMs;
   }
-}
-
-/** Tries a TCP handshake, and sends no data. Never rejects. */
-export function tryConnecting(target: URL, budgetMs: number): Promise<'accepted' | 'failed' | 'silent'> {
-  const { hostname, port = 443 } = urlToHttpOptions(target);
-  return new Promise((resolve) => {
-    const socket = connect({ host: hostname ?? undefined, port: Number(port) });
-    const end = (result: 'accepted' | 'failed' | 'silent'): void => {
-      cancel();
-      socket.destroy();
-      resolve(result);
-    };
-    const cancel = afterReading(budgetMs, () => end('silent'));
-    socket.on('connect', () => end('accepted')).on('error', () => end('failed'));
-  });
 }

@@ -3,6 +3,7 @@
 import http, { type Agent, type ClientRequest, type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import type { Socket } from 'node:net';
+import { withoutBrackets } from '../core/basics/host-brackets.ts';
 import type { Clock } from '../ports/clock.ts';
 
 export interface Outgoing {
@@ -46,8 +47,7 @@ class HttpRequest implements Request {
     const { protocol, hostname, port } = route.url;
     const secure = protocol === 'https:';
     const { method, path, headers } = outgoing;
-    // A URL puts an IPv6 address in brackets, but a socket needs it without them.
-    const host = hostname.replace(/^\[(.*)\]$/, '$1');
+    const host = withoutBrackets(hostname);
     const request = (secure ? https : http).request({ host, port, method, path, headers, agent: route.agent });
     this.#request = request;
     const write = () => {

@@ -2,11 +2,12 @@
 import { createSocket } from 'node:dgram';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
+import { urlHost } from '../system/url-host.ts';
 
 const DISCARD_PORT = 9;
 
 export async function localFirst(endpoints: readonly string[]): Promise<readonly string[]> {
-  const areLocal = await Promise.all(endpoints.map((url) => isLocal(new URL(url).hostname.replaceAll(/[[\]]/g, ''))));
+  const areLocal = await Promise.all(endpoints.map((url) => isLocal(urlHost(url))));
   return [...endpoints.filter((_, at) => areLocal[at]), ...endpoints.filter((_, at) => !areLocal[at])];
 }
 

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { userInfo } from 'node:os';
+import { withoutBrackets } from '../../core/basics/host-brackets.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { AGENT_ERRORS } from '../../errors/agent.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
@@ -43,7 +44,7 @@ export function placeFromDsn(dsn: string, env: NodeJS.ProcessEnv): SqlPlace {
 
 function urlPairs({ hostname, port, username, password, pathname, searchParams }: URL): ReadonlyMap<string, string> {
   const parts = Object.entries({
-    host: hostname.replaceAll(/[[\]]/g, ''),
+    host: withoutBrackets(hostname),
     port,
     user: username,
     password,

@@ -2,7 +2,6 @@ import { closeSync } from 'node:fs';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterReading, patienceOf } from '../../api/http/after-reading.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { AGENT_ERRORS } from '../../errors/agent.ts';
 import { problemFields } from '../../errors/problem.ts';
@@ -11,6 +10,7 @@ import { encodeMessage, replyFrom } from '../../guard/protocol.ts';
 import type { Reply, Request } from '../../guard/protocol.ts';
 import { openStateDir, shortSocketPath } from '../../guard/socket-server.ts';
 import type { Guard, GuardAnswer, GuardOrder } from '../../ports/guard.ts';
+import { afterReading, patienceOf } from '../../system/after-reading.ts';
 import { startGuard } from './start-guard.ts';
 import type { GuardPlace } from './start-guard.ts';
 

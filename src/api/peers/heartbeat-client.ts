@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Beat } from '../../core/model/leader-signs.ts';
 import type { BeatSink } from '../../ports/peers.ts';
-import { afterReading } from '../http/after-reading.ts';
+import { afterReading } from '../../system/after-reading.ts';
 import { type ApiClientOptions, beginRequest, withPath } from '../client.ts';
 import { beatFrom } from './heartbeat-body.ts';
 

@@ -1,4 +1,5 @@
 import type { Snapshot } from '../../core/model/snapshot.ts';
+import { urlHost } from '../../system/url-host.ts';
 
 /** While etcd is unreachable, a newly started agent knows only the leader that holds its failsafe grant. */
 export function memberHosts(snapshot: Snapshot | undefined): readonly string[] {
@@ -8,5 +9,5 @@ export function memberHosts(snapshot: Snapshot | undefined): readonly string[] {
 }
 
 export function hostsOf(urls: readonly (string | undefined)[]): readonly string[] {
-  return urls.flatMap((url = '') => (URL.canParse(url) ? new URL(url).hostname.replaceAll(/[[\]]/g, '') : []));
+  return urls.flatMap((url = '') => urlHost(url) || []);
 }

@@ -1,8 +1,6 @@
 // Turns a command line into what a node needs to run it.
 import { randomInt, randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { createReadStream, existsSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { isAbsolute, join, resolve } from 'node:path';
 import { OPERATOR_VARIABLE, operatorName, userName } from '../../client/operator-identity.ts';
 import { DASHBOARD_PORT } from '../../config/features/dashboard.ts';
@@ -20,6 +18,7 @@ import { encryptedFileOf } from '../../setup/credentials/encrypted-file.ts';
 import { PATHS } from '../../setup/render/layout.ts';
 import { readInput } from '../../system/read-input.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { bindBriefly } from '../../system/tcp-probe.ts';
 import { declarationOf, declaredOption } from '../add-command.ts';
 import { hasOption, type Invocation } from './invocation.ts';
 
@@ -218,12 +217,8 @@ async function addTunnel({ request, job }: Context): Promise<void> {
   job.args.push(`--port=${job.tunnel.remote}`);
 }
 
-async function freePort(wanted: number): Promise<number> {
-  const server = createServer().listen(wanted, '127.0.0.1');
-  await once(server, 'listening').catch((error: unknown) => {
+function freePort(wanted: number): Promise<number> {
+  return bindBriefly({ host: '127.0.0.1', port: wanted }).catch((error: unknown) => {
     throw new Refusal(REMOTE_ERRORS.portInUse({ port: wanted, detail: String(error) }));
   });
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return port;
 }

@@ -1,10 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { get, type IncomingMessage } from 'node:http';
-import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { bindBriefly, tryConnecting } from '../../system/tcp-probe.ts';
+import { urlHost } from '../../system/url-host.ts';
 import { isWildcard } from '../values/address.ts';
-import type { Observed } from './observed.ts';
+import { errorCode, type Observed } from './observed.ts';
 import type { HostPort, LocalConfig } from '../local-config.ts';
 
 const CONNECT_WAIT_MS = 2000;
@@ -57,19 +59,11 @@ async function checkListen(path: readonly string[], { host, port }: HostPort): P
   return [{ ...at, reason: `is not an address of this host (${code})`, severity: 'unreachable' }];
 }
 
-/** Binds the port briefly. Returns the error code, or undefined on success. A DNS timeout counts as an error. */
+/** Returns the error code, or undefined on success. A DNS timeout counts as an error. */
 function bindError({ host, port }: HostPort): Promise<string | undefined> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    const late = setTimeout(() => resolve('DNS lookup timed out'), CONNECT_WAIT_MS);
-    const finish = (code: string | undefined): void => {
-      clearTimeout(late);
-      resolve(code);
-    };
-    server.once('error', (error: NodeJS.ErrnoException) => finish(error.code ?? 'unknown error'));
-    const where = isWildcard(host) && !host.includes('.') ? { port } : { port, host };
-    server.listen({ ...where, exclusive: true }, () => server.close(() => finish(undefined)));
-  });
+  const where = isWildcard(host) && !host.includes('.') ? { port } : { port, host };
+  const late = sleep(CONNECT_WAIT_MS, 'DNS lookup timed out', { ref: false });
+  return Promise.race([bindBriefly(where).then(() => undefined, errorCode), late]);
 }
 
 async function checkEtcd({ etcd }: LocalConfig): Promise<readonly Observed[]> {
@@ -101,16 +95,8 @@ async function etcdProblem(endpoint: string): Promise<string | undefined> {
   }
 }
 
-function connectError(endpoint: string): Promise<string | undefined> {
-  const { hostname, port } = new URL(endpoint);
-  return new Promise((resolve) => {
-    const socket = connect({ host: hostname.replaceAll(/[[\]]/g, ''), port: Number(port || '80') });
-    const finish = (code: string | undefined): void => {
-      socket.destroy();
-      resolve(code);
-    };
-    socket.setTimeout(CONNECT_WAIT_MS, () => finish('connection timed out'));
-    socket.once('connect', () => finish(undefined));
-    socket.once('error', (error: NodeJS.ErrnoException) => finish(error.code ?? 'unknown error'));
-  });
+async function connectError(endpoint: string): Promise<string | undefined> {
+  const result = await tryConnecting(urlHost(endpoint), Number(new URL(endpoint).port || '80'), CONNECT_WAIT_MS);
+  if (result.kind === 'failed') return errorCode(result.error);
+  return result.kind === 'silent' ? 'connection timed out' : undefined;
 }

@@ -1,4 +1,5 @@
 import { isIPv6 } from 'node:net';
+import { withBrackets, withoutBrackets } from '../../core/basics/host-brackets.ts';
 
 export interface HostPort {
   /** An IPv6 address has no brackets. */
@@ -46,13 +47,9 @@ export function splitListen(text: string): ListenAddresses | undefined {
   return split === undefined || !addresses.every(isHost) ? undefined : { addresses, port: split.port };
 }
 
-function withoutBrackets(host: string): string {
-  return /^\[[^[\]]*\]$/.test(host) ? host.slice(1, -1) : host;
-}
-
 /** Formatted for a URL, with IPv6 addresses in brackets. */
 export function hostPortText({ host, port }: HostPort): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+  return `${withBrackets(host)}:${port}`;
 }
 
 /** A wildcard means all local addresses. Clients cannot connect to it. */

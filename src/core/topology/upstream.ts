@@ -1,3 +1,4 @@
+import { withoutBrackets } from '../basics/host-brackets.ts';
 import type { Upstream } from '../model/local-postgres.ts';
 import { memoized } from '../basics/memoized.ts';
 
@@ -21,7 +22,7 @@ function parse(connUrl: string): Upstream | undefined {
   if (host === undefined) return undefined;
   const port = match?.[2] === undefined ? DEFAULT_PORT : Number(match[2]);
   if (port < 1 || port > PORT_MAX) return undefined;
-  return { host: host.replace(/^\[|\]$/g, ''), port };
+  return { host: withoutBrackets(host), port };
 }
 
 export function sameUpstream(a: Upstream | undefined, b: Upstream | undefined): boolean {

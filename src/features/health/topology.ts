@@ -4,6 +4,7 @@ import { slotNameOf } from '../../core/basics/slot-name.ts';
 import type { ClusterView, MemberData } from '../../core/model/cluster.ts';
 import type { JsonRecord } from '../../core/basics/json-record.ts';
 import type { Lsn } from '../../core/model/lsn.ts';
+import { urlHost } from '../../system/url-host.ts';
 import type { Roster } from './facts/inspection.ts';
 import { isServing, isSilent, isUp, leaderOf, memberIn, type MemberSnapshot, type Snapshot } from './snapshot.ts';
 import { mayDelayReplay } from './thresholds.ts';
@@ -162,7 +163,7 @@ export function lostMembers(snapshot: Snapshot): readonly string[] {
 }
 
 export function hostOf(url = ''): string {
-  return URL.canParse(url) ? new URL(url).hostname.replace(/^\[(.*)]$/, '$1').toLowerCase() : '';
+  return urlHost(url).toLowerCase();
 }
 
 /** The members that run on the host of `url`. */

@@ -2,6 +2,7 @@
 import type { RunningOperation } from '../../client/record/operation.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { Upstream } from '../../core/model/local-postgres.ts';
+import { upstreamOf } from '../../core/topology/upstream.ts';
 import { conninfo } from '../../postgres/access/sql/conninfo.ts';
 import { newerTimeouts, NO_TEMP_FILE_LIMIT, SUPERUSER_OPTIONS } from '../../postgres/access/sql/session-settings.ts';
 import { type SqlPlace, withConnection } from '../../postgres/access/sql/sql-connection.ts';
@@ -173,8 +174,7 @@ export async function runPipeline(target: LoadTarget, what: string, ...commands:
 /** The address that the primary has published, if there is one. */
 export function publishedAddresses(context: Pick<FeatureContext, 'cluster'>): readonly Upstream[] {
   const { view } = context.cluster();
-  const { role, connUrl = '' } = (view && leaderMember(view)?.data) ?? {};
-  if (role !== 'primary' || !URL.canParse(connUrl)) return [];
-  const { hostname, port } = new URL(connUrl);
-  return [{ host: hostname.replaceAll(/^\[|\]$/g, ''), port: Number(port || 5432) }];
+  const { role, connUrl } = (view && leaderMember(view)?.data) ?? {};
+  const address = role === 'primary' ? upstreamOf(connUrl) : undefined;
+  return address === undefined ? [] : [address];
 }

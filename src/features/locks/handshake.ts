@@ -1,4 +1,4 @@
-import { connect } from 'node:net';
+import { tryConnecting } from '../../system/tcp-probe.ts';
 
 /** `unknown`: this machine could not make the attempt, for example for lack of file descriptors. */
 export type Handshake = 'answered' | 'silent' | 'unknown';
@@ -14,15 +14,8 @@ const BY_ERROR_CODE: Readonly<Record<string, Handshake>> = {
 };
 
 /** Tries a TCP handshake, which a kernel answers however busy its programs are. Sends no data, and never rejects. */
-export function tryHandshake(host: string, port: number): Promise<Handshake> {
-  return new Promise((resolve) => {
-    const socket = connect({ host, port, timeout: HANDSHAKE_MS }).unref();
-    const end = (result: Handshake): void => {
-      socket.destroy();
-      resolve(result);
-    };
-    socket.on('connect', () => end('answered'));
-    socket.on('timeout', () => end('silent'));
-    socket.on('error', ({ code = '' }: NodeJS.ErrnoException) => end(BY_ERROR_CODE[code] ?? 'unknown'));
-  });
+export async function tryHandshake(host: string, port: number): Promise<Handshake> {
+  const result = await tryConnecting(host, port, HANDSHAKE_MS);
+  if (result.kind === 'failed') return BY_ERROR_CODE[result.error.code ?? ''] ?? 'unknown';
+  return result.kind === 'accepted' ? 'answered' : 'silent';
 }

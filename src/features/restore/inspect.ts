@@ -1,6 +1,4 @@
 // Opens a restored copy read-only beside the live server.
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { TaskProgress } from '../../core/model/task.ts';
@@ -8,6 +6,7 @@ import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { postmasterAtWork } from '../../postgres/access/processes/find-postmaster.ts';
 import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { bindBriefly } from '../../system/tcp-probe.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';
 import { memberAccessRules } from '../copies/access-rules.ts';
 import type { CopyServer } from '../copies/copy-server.ts';
@@ -34,13 +33,9 @@ export async function openInspection(host: Host): Promise<Inspection | undefined
 export async function assertCanInspect(host: Host, { port = 0 }: RestoreRequest): Promise<number> {
   const member = host.context.name;
   if ((await openInspection(host)) !== undefined) throw new Refusal(RESTORE_ERRORS.inspectionRunning({ member }));
-  const probe = createServer().listen(port, LOOPBACK);
-  await once(probe, 'listening').catch(() => {
+  return bindBriefly({ host: LOOPBACK, port }).catch(() => {
     throw new Refusal(RESTORE_ERRORS.portInUse({ port, member }));
   });
-  const free = (probe.address() as AddressInfo).port;
-  await once(probe.close(), 'close');
-  return free;
 }
 
 export async function inspect(

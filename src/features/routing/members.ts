@@ -2,6 +2,7 @@
 import { isIP } from 'node:net';
 import { httpUrlFrom } from '../../api/client.ts';
 import type { HostPort } from '../../config/values/address.ts';
+import { withoutBrackets } from '../../core/basics/host-brackets.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 
 export interface RoutedMember {
@@ -28,7 +29,7 @@ function routedMember({ name, data: { connUrl = '', apiUrl = '' } }: Member): Ro
 }
 
 function addressOf({ hostname, port }: URL, defaultPort: number): HostPort | undefined {
-  const host = hostname.replace(/^\[(.*)\]$/, '$1');
+  const host = withoutBrackets(hostname);
   return isHost(host) && port !== '0' ? { host, port: port === '' ? defaultPort : Number(port) } : undefined;
 }
 

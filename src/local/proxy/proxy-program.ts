@@ -1,7 +1,7 @@
 // A real HAProxy, PgBouncer or router that can be stopped, killed and started again.
 import { existsSync, readFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { join } from 'node:path';
+import { tryConnecting } from '../../system/tcp-probe.ts';
 import { KORNAK } from '../cluster/product.ts';
 import { LOOPBACK } from '../network/host.ts';
 import { findProgram, launch, type Program } from '../process/launch.ts';
@@ -82,13 +82,6 @@ export class ProxyProgram {
   }
 }
 
-function accepts(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(port, LOOPBACK);
-    socket.on('error', () => resolve(false));
-    socket.once('connect', () => {
-      socket.destroy();
-      resolve(true);
-    });
-  });
+async function accepts(port: number): Promise<boolean> {
+  return (await tryConnecting(LOOPBACK, port, READY_WITHIN_MS)).kind === 'accepted';
 }

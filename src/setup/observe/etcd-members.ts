@@ -1,5 +1,6 @@
 // etcd's membership, read and changed with etcdctl on one of its hosts.
 import { shellCommand } from '../../system/shell-quote.ts';
+import { urlHost } from '../../system/url-host.ts';
 import { clientUrl, ETCD_DIR } from '../render/layout.ts';
 import type { EtcdMember } from './facts.ts';
 import { linesOf, parseSections, sectionsScript } from './host-facts.ts';
@@ -34,7 +35,7 @@ export function parseMembers(output: string): readonly EtcdMember[] | undefined 
   const members = linesOf(section('members')).flatMap((line) => {
     const [id = '', , name = '', peer = '', client = '', learner] = line.split(', ');
     if (!URL.canParse(peer)) return [];
-    const address = new URL(peer).hostname.replace(/^\[(.*)\]$/, '$1');
+    const address = urlHost(peer);
     const isHealthy = isInQuorum(section('health'), address);
     return [{ id, name, address, isLearner: learner === 'true', hasStarted: client !== '', isHealthy }];
   });

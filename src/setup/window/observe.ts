@@ -5,6 +5,7 @@ import { memberAt } from '../../client/members/find.ts';
 import { keysFor } from '../../core/layout/keys.ts';
 import { EtcdProbe } from '../../features/health/etcd/etcd-probe.ts';
 import { INSPECT } from '../../features/health/facts/inspection.ts';
+import { urlHost } from '../../system/url-host.ts';
 import { poolFault } from '../apply/service-checks.ts';
 import type { ApplyContext } from '../apply/step-runner.ts';
 import { type ClusterSpec, type Host, hostsWith } from '../cluster-file/cluster-spec.ts';
@@ -40,7 +41,7 @@ async function etcdMembers({ hosts }: ClusterSpec): Promise<Health['etcd']> {
   const probe = new EtcdProbe({ ...etcd, key: keysFor(etcd.namespace, cluster).config });
   const { has_quorum: hasQuorum, endpoints } = await probe.health(REQUEST_MS).finally(() => probe.close());
   const members = endpoints.map(({ url, member_id: id, state }) => {
-    const address = new URL(url).hostname.replaceAll(/[[\]]/g, '');
+    const address = urlHost(url);
     const name = hosts.find((host) => host.address === address)?.name ?? url;
     return { id: id ?? '', name, address, isLearner: false, hasStarted: true, isHealthy: state === 'healthy' };
   });

@@ -3,6 +3,7 @@ import type { Received } from '../../../api/agent-api.ts';
 import { callAgent } from '../../../client/call-agent.ts';
 import { failureDetail } from '../../../client/call-member.ts';
 import type { Client } from '../../../client/client.ts';
+import { withBrackets } from '../../../core/basics/host-brackets.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 
 export type SourceCheck =
@@ -32,5 +33,5 @@ export async function checkSource(leader: Member, client: Pick<Client, 'callApi'
 }
 
 function addressOf({ host = '', port }: Received<'GET /kornak/source'>[number]): string {
-  return `${host.includes(':') ? `[${host}]` : host}:${port ?? ''}`;
+  return `${withBrackets(host)}:${port ?? ''}`;
 }

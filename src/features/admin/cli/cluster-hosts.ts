@@ -1,4 +1,5 @@
 // The addresses that the members and etcd have published.
+import { withoutBrackets } from '../../../core/basics/host-brackets.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { isRecord } from '../../../core/basics/json-record.ts';
 import type { Session } from '../../../ctl/session.ts';
@@ -23,7 +24,7 @@ const ETCD_MS = 5_000;
 export function endpointsOf(url: unknown): readonly Endpoint[] {
   if (typeof url !== 'string' || !URL.canParse(url)) return [];
   const { hostname, port, protocol } = new URL(url);
-  const host = hostname.replaceAll(/[[\]]/g, '');
+  const host = withoutBrackets(hostname);
   return host === '' ? [] : [{ host, port: Number(port || DEFAULT_PORTS[protocol]), isTls: protocol === 'https:' }];
 }
 

@@ -7,6 +7,8 @@ import { connect as connectTls, type SecureContext } from 'node:tls';
 export interface TlsServer {
   readonly host: string;
   readonly port: number;
+  /** The name to ask a server for, which may have several certificates. */
+  readonly servername?: string | undefined;
   readonly isPostgres?: boolean;
   /** For a server that requires a client certificate. */
   readonly secureContext?: SecureContext | undefined;
@@ -16,13 +18,11 @@ const TIMEOUT_MS = 3_000;
 const SSL_REQUEST = Buffer.from('0000000804d2162f', 'hex');
 
 /** Undefined if the server does not answer with TLS. */
-export async function servedCertificate({
-  host,
-  port,
-  isPostgres,
-  secureContext,
-}: TlsServer): Promise<X509Certificate | undefined> {
-  const signal = AbortSignal.timeout(TIMEOUT_MS);
+export async function servedCertificate(
+  { host, port, servername, isPostgres, secureContext }: TlsServer,
+  limitMs = TIMEOUT_MS,
+): Promise<X509Certificate | undefined> {
+  const signal = AbortSignal.timeout(limitMs);
   const socket = connect({ host, port }).on('error', () => undefined);
   try {
     await once(socket, 'connect', { signal });
@@ -30,7 +30,10 @@ export async function servedCertificate({
       socket.write(SSL_REQUEST);
       if (String((await once(socket, 'data', { signal }))[0]) !== 'S') return undefined;
     }
-    const secure = connectTls({ socket, secureContext, rejectUnauthorized: false }).on('error', () => undefined);
+    const secure = connectTls({ socket, servername, secureContext, rejectUnauthorized: false }).on(
+      'error',
+      () => undefined,
+    );
     await once(secure, 'secureConnect', { signal });
     const certificate = secure.getPeerX509Certificate();
     // Without a clean end, the server would log an error.

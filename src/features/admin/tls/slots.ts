@@ -4,6 +4,7 @@ import { dirname, resolve } from 'node:path';
 import type { LocalConfig } from '../../../config/local-config.ts';
 import { isWildcard } from '../../../config/values/address.ts';
 import { parameterText } from '../../../core/settings/parameter-text.ts';
+import { urlHost } from '../../../system/url-host.ts';
 import type { AdminContext } from '../admin-member.ts';
 import { AGENT_ROLES } from '../agent-roles.ts';
 import type { TlsServer } from './served.ts';
@@ -114,7 +115,7 @@ async function postgresSlot(
     certFile,
     keyFile,
     caFile: root === undefined || root === 'system' ? clientCa : resolve(member.dataDir, root),
-    hosts: [new URL(connUrl).hostname.replaceAll(/[[\]]/g, '')],
+    hosts: [urlHost(connUrl)],
     server: { host: localHost(listenAddresses.split(',')[0] ?? ''), port, isPostgres: true },
     blocker: isWritable ? undefined : "its path is not set in the member's own file",
   };

@@ -4,6 +4,7 @@ import type { HttpBindings } from '@hono/node-server';
 import type { Context, MiddlewareHandler } from 'hono';
 import { secureHeaders } from 'hono/secure-headers';
 import type { ContentfulStatusCode } from 'hono/utils/http-status';
+import { withoutBrackets } from '../../../core/basics/host-brackets.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import type { Visitor } from './sessions.ts';
@@ -41,7 +42,7 @@ export const securityHeaders = secureHeaders({
 export function hostCheck(isKnownName: (name: string) => boolean): MiddlewareHandler<Env> {
   return async (context, next) => {
     const name = new URL(context.req.url).hostname.replace(/\.$/, '');
-    if (isIP(name.replace(/^\[(.*)]$/, '$1')) !== 0 || name === 'localhost' || isKnownName(name)) return next();
+    if (isIP(withoutBrackets(name)) !== 0 || name === 'localhost' || isKnownName(name)) return next();
     return refuse(context, 421, DASHBOARD_ERRORS.unknownHost({ name }));
   };
 }

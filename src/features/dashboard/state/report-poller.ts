@@ -4,6 +4,7 @@ import { isLoopback } from '../../../config/values/address.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
+import { urlHost } from '../../../system/url-host.ts';
 import { DASHBOARD_API } from '../api.ts';
 import { failureOf } from '../failure.ts';
 import type { Hub } from '../hub.ts';
@@ -147,5 +148,5 @@ export class ReportPoller {
 }
 
 function isLoopbackUrl(url: string): boolean {
-  return URL.canParse(url) && isLoopback(new URL(url).hostname.replace(/^\[(.*)]$/, '$1'));
+  return isLoopback(urlHost(url));
 }

@@ -11,6 +11,7 @@ import { listFrom } from '../../../store/json-record.ts';
 import { Login } from '../../../store/login.ts';
 import { readTls } from '../../../store/tls-material.ts';
 import { systemAuthorities } from '../../../system/trust-store.ts';
+import { urlHost } from '../../../system/url-host.ts';
 import { type ServedCertificate, servedCertificates } from '../facts/served-certificate.ts';
 import { EndpointCheck, type EndpointResult } from './endpoint-check.ts';
 import type { EtcdHealth } from './etcd-health.ts';
@@ -30,7 +31,7 @@ export async function memberEtcdProbe({ etcd, storePrefix }: LocalConfig, clock:
 }
 
 function isInNetwork(url: string): boolean {
-  return URL.canParse(url) && !isLoopback(new URL(url).hostname.replaceAll(/[[\]]/g, ''));
+  return URL.canParse(url) && !isLoopback(urlHost(url));
 }
 
 /** Checks every etcd member in parallel. Keep one probe for repeated checks, because it reuses its connections. */

@@ -1,12 +1,11 @@
 // The virtual IP of a cluster from `kornakctl setup`, as one member sees it.
-import { once } from 'node:events';
 import { stat } from 'node:fs/promises';
-import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { z } from 'zod';
-import { lateText, orAfter } from '../../../client/time-limits.ts';
+import { lateText } from '../../../client/time-limits.ts';
 import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { storedFile } from '../../../system/stored-file.ts';
+import { tryConnecting } from '../../../system/tcp-probe.ts';
 import { exists } from '../../../system/write-file.ts';
 import { fromDisk } from './from-disk.ts';
 import type { VirtualIpFacts } from './inspection.ts';
@@ -29,10 +28,7 @@ export async function inspectVirtualIp(): Promise<VirtualIpFacts | undefined> {
   const data = await fromDisk('virtual IP', () => VIRTUAL_IP_RECORD.read(VIRTUAL_IP_FILE));
   if (data === undefined) return undefined;
   const { address, port, hosts } = data;
-  const socket = connect({ host: address, port });
-  const connecting = once(socket, 'connect').then(() => null, reasonOf);
-  const error = await orAfter(connecting, CONNECT_MS, lateText(CONNECT_MS));
-  socket.destroy();
+  const error = await connectError(address, port);
   return {
     address,
     hosts,
@@ -40,6 +36,12 @@ export async function inspectVirtualIp(): Promise<VirtualIpFacts | undefined> {
     is_held: hasAddress(address),
     is_keepalived_stopped: (await fromDisk('keepalived', () => exists(KEEPALIVED_DIR))) === false,
   };
+}
+
+async function connectError(address: string, port: number): Promise<string | null> {
+  const result = await tryConnecting(address, port, CONNECT_MS);
+  if (result.kind === 'failed') return reasonOf(result.error);
+  return result.kind === 'silent' ? lateText(CONNECT_MS) : null;
 }
 
 export function hasAddress(address: string): boolean {

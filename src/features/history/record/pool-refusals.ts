@@ -4,6 +4,7 @@ import { constants } from 'node:fs';
 import { lstat, open } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 import { z } from 'zod';
+import { withoutBrackets } from '../../../core/basics/host-brackets.ts';
 import { LogTail } from '../../../postgres/access/logs/log-files.ts';
 import type { Feature, FeatureContext } from '../../feature.ts';
 import { errorText } from '../../query.ts';
@@ -34,7 +35,7 @@ export function poolRefusalsIn(log: string, pooler: string, applications: readon
     );
     const reason = refusalReason(message);
     if (reason === undefined) return [];
-    const address = host.startsWith('unix') ? '[local]' : host.replaceAll(/[[\]]/g, '');
+    const address = host.startsWith('unix') ? '[local]' : withoutBrackets(host);
     return [{ user, database, address, reason, pooler }];
   });
   const counts = added(withoutRetries(found).map((login) => ({ [refusalKey(login)]: 1 })));

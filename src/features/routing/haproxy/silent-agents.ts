@@ -1,8 +1,7 @@
 // An agent that is slow, or is being replaced, misses HAProxy's checks although its PostgreSQL works. This collects the evidence with
 // which the router keeps that server's sessions. See docs/adr/0038.
-import { once } from 'node:events';
-import { connect } from 'node:net';
 import type { HostPort } from '../../../config/values/address.ts';
+import { tryConnecting } from '../../../system/tcp-probe.ts';
 import { type DriverContext, routingProblem } from '../driver.ts';
 import { type Confirmation, isUnanswered, pathOf } from './plan.ts';
 import type { Server } from './runtime-socket.ts';
@@ -49,12 +48,6 @@ export class SilentAgents {
   }
 }
 
-function acceptsConnections({ host, port }: HostPort): Promise<boolean> {
-  const socket = connect(port, host);
-  return once(socket, 'connect', { signal: AbortSignal.timeout(PROBE_MS) })
-    .then(
-      () => true,
-      () => false,
-    )
-    .finally(() => socket.destroy());
+async function acceptsConnections({ host, port }: HostPort): Promise<boolean> {
+  return (await tryConnecting(host, port, PROBE_MS)).kind === 'accepted';
 }

@@ -1,9 +1,9 @@
 // Checks the requirements on this host and this data that a scratch cluster cannot test.
-import { createServer } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { versionFacts } from '../../../core/basics/major-versions.ts';
 import type { ServerParameter } from '../../../core/settings/server-parameters.ts';
 import { type Deadline, within } from '../../../system/deadline.ts';
+import { bindBriefly } from '../../../system/tcp-probe.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { runProgram, shellTest } from '../../../system/run-program.ts';
 import { isMadeByRoot } from '../../access/programs/server-directories.ts';
@@ -78,12 +78,11 @@ export async function unbindable(
 }
 
 function bindError(host: string, port: number, deadline: Deadline): Promise<string | undefined> {
-  const bound = new Promise<string | undefined>((settle) => {
-    const server = createServer((socket) => socket.destroy());
-    server.once('error', (error: NodeJS.ErrnoException) => settle(error.code ?? error.message));
-    server.listen(host === '*' ? { port } : { host, port }, () => server.close(() => settle(undefined)));
-  });
-  return within(bound, deadline);
+  const failure = bindBriefly(host === '*' ? { port } : { host, port }).then(
+    () => undefined,
+    (error: NodeJS.ErrnoException) => error.code ?? error.message,
+  );
+  return within(failure, deadline);
 }
 
 /** A server does not start if its settings do not allow its existing slots. */
