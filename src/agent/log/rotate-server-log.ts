@@ -1,9 +1,9 @@
 // Limits the size of postgres.log. PostgreSQL cannot reopen its standard error, so the file is copied and then truncated.
 import { type FileHandle, open, rename, rm, statfs } from 'node:fs/promises';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Log } from '../../ports/log.ts';
 import { reasonOf } from '../../postgres/access/base/job-failure.ts';
+import { stderrFile } from '../../postgres/access/logs/log-files.ts';
 import { logSize } from '../../postgres/access/logs/server-log.ts';
 import { exists } from '../../system/write-file.ts';
 
@@ -16,7 +16,7 @@ const LIMITS = { rotateBytes: 32 * MIB, copyBytes: 256 * MIB, oldFiles: 4 };
 
 /** Runs beside the HA loop, which never waits for it. */
 export async function keepRotatingServerLog(stateDir: string, log: Log, isOver: () => boolean): Promise<void> {
-  const path = join(stateDir, 'postgres.log');
+  const path = stderrFile(stateDir).path;
   while (!isOver()) {
     await sleep(CHECK_EVERY_MS, undefined, { ref: false });
     try {

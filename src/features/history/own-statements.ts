@@ -1,7 +1,7 @@
 import { PROBE_NAME } from '../../config/features/probe.ts';
+import type { LogEntry } from '../../postgres/access/logs/log-entries.ts';
 import type { LocalMember } from '../feature.ts';
 import { AUTH_USER } from '../routing/pgbouncer/auth-sql.ts';
-import type { LogEntry } from './record/log-entries.ts';
 
 /**
  * pg_stat_statements records no application name. Kornak's statements are those of the probe and of PgBouncer's lookup

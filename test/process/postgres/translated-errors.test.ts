@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { errorsIn, errorTranslator } from '../../../src/features/history/record/errors.ts';
-import { entriesIn } from '../../../src/features/history/record/log-entries.ts';
-import { catalogIn } from '../../../src/postgres/access/logs/catalogs.ts';
+import { catalogIn, DETAIL_LABEL, ERROR_LABEL, labelIn } from '../../../src/postgres/access/logs/catalogs.ts';
+import { entriesIn } from '../../../src/postgres/access/logs/log-entries.ts';
 
 const LANGUAGES = ['de', 'es', 'fr', 'it', 'ja', 'ka', 'ko', 'ru', 'sv', 'uk', 'zh_CN', 'zh_TW'];
 const pathOf = (language: string) => `/usr/share/locale/${language}/LC_MESSAGES/postgres-15.mo`;
@@ -56,5 +56,13 @@ describe.skipIf(!LANGUAGES.every((language) => existsSync(pathOf(language))))("P
     expect(english.errors).toMatchObject({ schema: 1, other: 2, login: 2, crash: 1 });
     expect(english.failed[0]?.statement).toBe('select total -- a\nfrom orders');
     expect(errorsIn(entriesIn(logOf(catalog), 'stderr', errorTranslator(catalog)), [])).toEqual(english);
+  });
+
+  test.each(LANGUAGES)('the labels of %s are known without its catalog', (language) => {
+    const catalog = new Map(catalogIn(readFileSync(pathOf(language))));
+    const labelOf = (english: string) => labelIn(english, catalog.get(english) ?? english)?.[0];
+    expect(labelOf('ERROR')).toMatch(ERROR_LABEL);
+    expect(labelOf('FATAL')).toMatch(ERROR_LABEL);
+    expect(labelOf('DETAIL:  ')).toMatch(DETAIL_LABEL);
   });
 });

@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import type { LoadFinding, Rates, Series } from '../../../src/features/history/model.ts';
 import { errorsIn } from '../../../src/features/history/record/errors.ts';
-import { entriesIn } from '../../../src/features/history/record/log-entries.ts';
 import { PoolRefusals, poolRefusalsIn } from '../../../src/features/history/record/pool-refusals.ts';
 import { explanationFor, type History, type Signs } from '../../../src/features/history/trouble/cause.ts';
+import { entriesIn } from '../../../src/postgres/access/logs/log-entries.ts';
 
 const NOTHING: Signs = { errors: {}, refusals: {}, messages: {}, isWaiting: false };
 

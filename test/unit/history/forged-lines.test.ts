@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { errorsIn } from '../../../src/features/history/record/errors.ts';
 import { statementResults } from '../../../src/features/history/record/failing-statements.ts';
-import { entriesIn } from '../../../src/features/history/record/log-entries.ts';
 import { withOwners } from '../../../src/features/history/record/session-owners.ts';
 import { parseRefusal } from '../../../src/features/history/refusals.ts';
 import { forgeablePrefix } from '../../../src/postgres/access/conf/log-prefix.ts';
+import { entriesIn } from '../../../src/postgres/access/logs/log-entries.ts';
 import { messagesIn } from '../../../src/postgres/access/logs/log-messages.ts';
 import { troubleFrom } from '../../../src/postgres/observe/health/server-trouble.ts';
 

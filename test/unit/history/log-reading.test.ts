@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { errorsIn } from '../../../src/features/history/record/errors.ts';
-import { entriesIn } from '../../../src/features/history/record/log-entries.ts';
+import { entriesIn } from '../../../src/postgres/access/logs/log-entries.ts';
 import { LogTail } from '../../../src/postgres/access/logs/log-files.ts';
 import { messagesIn } from '../../../src/postgres/access/logs/log-messages.ts';
 import { troubleFrom } from '../../../src/postgres/observe/health/server-trouble.ts';

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import type { OperationRecord } from '../../../src/core/operations/record.ts';
 import { errorsIn } from '../../../src/features/history/record/errors.ts';
-import { entriesIn } from '../../../src/features/history/record/log-entries.ts';
 import { operationMarks } from '../../../src/features/history/record/marks.ts';
 import { SLICE_MS } from '../../../src/features/history/tiers.ts';
 import type { QueryUsage, Slice } from '../../../src/features/history/usage.ts';
+import { entriesIn } from '../../../src/postgres/access/logs/log-entries.ts';
 import { queryUsage, reportOf, sliceOf, START } from '../../support/mock-history.ts';
 
 const TIME = '2026-05-01 03:00:00.000 UTC';

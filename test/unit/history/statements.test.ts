@@ -4,11 +4,11 @@ import { explainSql, parameterized } from '../../../src/features/history/explain
 import { tableNamesIn } from '../../../src/features/history/explain/table-names.ts';
 import { ENTRY_BYTES } from '../../../src/features/history/record/differences.ts';
 import { errorsIn } from '../../../src/features/history/record/errors.ts';
-import { entriesIn } from '../../../src/features/history/record/log-entries.ts';
 import { StatementCounter } from '../../../src/features/history/record/statements.ts';
 import { storedText } from '../../../src/features/history/record/stored-text.ts';
 import { Variants } from '../../../src/features/history/record/variants.ts';
 import { shapeOf } from '../../../src/features/history/shape.ts';
+import { entriesIn } from '../../../src/postgres/access/logs/log-entries.ts';
 import { queryUsage } from '../../support/mock-history.ts';
 
 test.each([

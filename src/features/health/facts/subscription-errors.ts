@@ -1,8 +1,8 @@
 // Finds the errors of subscriptions' workers in the server's log. PostgreSQL keeps them nowhere else.
-import { stat } from 'node:fs/promises';
-import { join } from 'node:path';
-import { collectorFile, type LogFile, readRange } from '../../../postgres/access/logs/log-files.ts';
+import { ERROR_LABEL } from '../../../postgres/access/logs/catalogs.ts';
+import { collectorFile, type LogFile, readRange, stderrFile } from '../../../postgres/access/logs/log-files.ts';
 import { messagesIn } from '../../../postgres/access/logs/log-messages.ts';
+import { logSize } from '../../../postgres/access/logs/server-log.ts';
 import type { LocalMember } from '../../feature.ts';
 import type { SubscriptionReading } from './failing-subscriptions.ts';
 import { safeErrorText } from './safe-error-text.ts';
@@ -15,7 +15,6 @@ const EXITS_MAX = 40;
 const ERROR_LENGTH_MAX = 300;
 /** The postmaster logs the end of a failed worker. The worker's type is not translated. */
 const FAILED_WORKER = /logical replication [a-z ]{0,40}worker\W{1,6}\(PID:? (\d+)\)/g;
-const ERROR = /^(ERROR|FATAL|FEHLER|ERREUR|ERRORE|ОШИБКА)$/;
 const RECORD_START = { stderr: /\n(?!\t)/, jsonlog: /\n/, csvlog: /\n(?=\d{4}-\d\d-\d\d )/ };
 const WITHHELD = "its error may quote data, so see PostgreSQL's log";
 /** Fixed texts from anywhere in a message: first what has failed, then why. */
@@ -57,8 +56,8 @@ export async function subscriptionErrors(
   { dataDir, stateDir }: Pick<LocalMember, 'dataDir' | 'stateDir'>,
   subscriptions: readonly Subscription[],
 ): Promise<ReadonlyMap<number, string>> {
-  const { path, format } = (await collectorFile(dataDir)) ?? { path: join(stateDir, 'postgres.log'), format: 'stderr' };
-  const size = (await stat(path).catch(() => undefined))?.size ?? 0;
+  const { path, format } = (await collectorFile(dataDir)) ?? stderrFile(stateDir);
+  const size = await logSize(path);
   let text = '';
   for (let from = Math.max(0, size - CHUNKS * CHUNK_BYTES); from < size; from += CHUNK_BYTES)
     text += await readRange(path, from, Math.min(size, from + CHUNK_BYTES));
@@ -76,7 +75,9 @@ export function errorsIn(
   for (const [, pid = ''] of [...text.matchAll(FAILED_WORKER)].slice(-EXITS_MAX)) {
     const mentionsPid = new RegExp(String.raw`(?<![\w./])${pid}(?![\w./])`);
     const own = records.filter((record) => record.includes(pid) && mentionsPid.test(record));
-    const error = own.flatMap((record) => messagesIn(record, format)).findLast(({ severity }) => ERROR.test(severity));
+    const error = own
+      .flatMap((record) => messagesIn(record, format))
+      .findLast(({ severity }) => ERROR_LABEL.test(severity));
     const owner = ownerOf(own.join('\n'), subscriptions);
     if (error !== undefined && owner !== undefined) errors.set(owner.oid, knownParts(error.text));
   }

@@ -1,10 +1,10 @@
 // Counts the errors in PostgreSQL's log. No statistics view has them, and a refused login leaves no other trace.
 // No statement is stored: a logged statement may never have been parsed, so a value in it can look like a name.
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Catalog } from '../../../postgres/access/logs/catalogs.ts';
 import { forgeablePrefix } from '../../../postgres/access/conf/log-prefix.ts';
-import { collectorFile, LogTail } from '../../../postgres/access/logs/log-files.ts';
+import { entriesIn, type LogEntry } from '../../../postgres/access/logs/log-entries.ts';
+import { collectorFile, LogTail, stderrFile } from '../../../postgres/access/logs/log-files.ts';
 import { Translator } from '../../../postgres/access/logs/translator.ts';
 import { hasQuotedSecret } from '../../../postgres/access/sql/statement-strings.ts';
 import type { LocalMember } from '../../feature.ts';
@@ -17,7 +17,6 @@ import { agentRolesOf, isOwnEntry } from '../own-statements.ts';
 import { refusalKey, refusalReason } from '../refusals.ts';
 import { added } from '../series.ts';
 import { HOUR_MS, MINUTE_MS } from '../tiers.ts';
-import { entriesIn, type LogEntry } from './log-entries.ts';
 import { withOwners } from './session-owners.ts';
 
 const SEVERITIES = new Set(['ERROR', 'FATAL', 'PANIC']);
@@ -96,10 +95,7 @@ export class ErrorCounter {
 
   async #read(): Promise<void> {
     const { dataDir, stateDir } = this.#member;
-    const { path, format } = (await collectorFile(dataDir)) ?? {
-      path: join(stateDir, 'postgres.log'),
-      format: 'stderr',
-    };
+    const { path, format } = (await collectorFile(dataDir)) ?? stderrFile(stateDir);
     const text = await this.#tail.next(path);
     const prefix = text !== '' && format === 'stderr' ? await forgeablePrefix(dataDir) : undefined;
     const entries = withOwners(entriesIn(text, format, this.#language?.translator, prefix));
@@ -125,7 +121,7 @@ export function errorTranslator(catalog: Catalog | undefined): Translator | unde
     errorKindOf(message) !== 'other' ||
     [IGNORED, SESSION_ENDED, NO_LOGIN, CRASH].some((pattern) => pattern.test(message)) ||
     (refusalReason(message) ?? safeErrorText(message)) !== undefined;
-  return catalog && new Translator(catalog, isKnown);
+  return catalog && new Translator().add(catalog, isKnown);
 }
 
 /** Counts the applications' errors, and crashes. */

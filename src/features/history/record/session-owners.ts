@@ -1,7 +1,7 @@
 // Setup's log_line_prefix has no names, because a client could forge lines with them. A session that is still open has them in its
 // process title.
+import type { LogEntry } from '../../../postgres/access/logs/log-entries.ts';
 import { childOf, type SessionOwner } from '../../../postgres/access/processes/server-children.ts';
-import type { LogEntry } from './log-entries.ts';
 
 /** Adds the user and the database to the errors that lack them. */
 export function withOwners(

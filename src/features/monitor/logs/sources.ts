@@ -2,7 +2,7 @@
 import { readFile, readlink, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { callAgent } from '../../../client/call-agent.ts';
-import { collectorFile } from '../../../postgres/access/logs/log-files.ts';
+import { collectorFile, stderrFile } from '../../../postgres/access/logs/log-files.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { ownUnit } from '../../../system/own-unit.ts';
 import { readJournal, readServiceJournal } from './journal.ts';
@@ -71,7 +71,7 @@ export class LogSources {
   async #postgres(window: LogWindow): Promise<readonly SourceLogs[]> {
     const { stateDir, dataDir, runAs } = this.#member;
     const zone = await this.#logZone();
-    const paths = await withRotated(join(stateDir, 'postgres.log'));
+    const paths = await withRotated(stderrFile(stateDir).path);
     const logs = [await readFiles({ paths, format: 'stderr', zone, refusesLinks: true }, window)];
     const collected = (await plainCollectorFile(dataDir)) ?? (await collectorFile(dataDir));
     if (collected === undefined) return logs;

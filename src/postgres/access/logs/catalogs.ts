@@ -8,6 +8,12 @@ export type Catalog = Iterable<readonly [english: string, translated: string]>;
 const MO_MAGIC = 0x950412de;
 const LABEL = /^(?:(LOG|FATAL|ERROR|PANIC|WARNING)$|(DETAIL|HINT|QUERY|CONTEXT|STATEMENT|LOCATION|BACKTRACE): {2})/;
 
+/** These labels in all of PostgreSQL's languages, for readers that need no other translation. */
+export const ERROR_LABEL =
+  /^(ERRORE?|ERREUR|FEHLER|FEL|FATAL[ET]?|ОШИБКА|ВАЖНО|ПОМИЛКА|ФАТАЛЬНО|შეცდომა|ფატალური|(치명적)?오류|(致命)?(错误|錯誤))$/;
+export const DETAIL_LABEL =
+  /^(D[EÉ]TAIL|DETALLE|DETTAGLI|DETALJ|ПОДРОБНОСТИ|ВІДОМОСТІ|დეტალები|상세정보|詳細|详情|詳情)$/;
+
 /** The file of each installed language. Those that cannot be read are left out. */
 export async function* catalogFiles(localeDir: string, majorVersion: number): AsyncGenerator<Buffer> {
   for (const language of await readdir(localeDir).catch(() => [])) {

@@ -1,6 +1,7 @@
 // Finds and follows the files that the server logs to.
+import type { Stats } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { readIfPresent } from '../../../system/write-file.ts';
 
 /** In order of preference. The logging collector writes every message to each of its files. */
@@ -11,6 +12,11 @@ export const READ_BYTES_MAX = 65_536;
 export interface LogFile {
   readonly format: (typeof FORMATS)[number];
   readonly path: string;
+}
+
+/** The server's output goes to a file, so that the server can outlive the agent. */
+export function stderrFile(stateDir: string): LogFile {
+  return { format: 'stderr', path: join(stateDir, 'postgres.log') };
 }
 
 /** The file that the logging collector writes or last wrote, according to current_logfiles. */
@@ -53,13 +59,17 @@ export class LogTail {
     if (before === undefined || found === undefined) return size;
     // A file that shrank was truncated or replaced.
     if (before.path === path) return before.size > size ? 0 : before.size;
-    // Rotation may append to an old file, such as last Monday's, whose messages no longer apply.
-    return found.birthtimeMs >= before.atMs - FILE_CLOCK_LAG_MS ? 0 : size;
+    return startOfNewText(found, before.atMs);
   }
 }
 
 /** File times come from a coarser clock than Date.now(). */
 const FILE_CLOCK_LAG_MS = 1_000;
+
+/** For a file that the server has begun to log to. Rotation may append to an old one, such as last Monday's, whose messages no longer apply. */
+export function startOfNewText({ birthtimeMs, size }: Stats, sinceMs: number): number {
+  return birthtimeMs >= sinceMs - FILE_CLOCK_LAG_MS ? 0 : size;
+}
 
 /** Empty if the file cannot be read. */
 export async function readRange(path: string, from: number, to: number): Promise<string> {

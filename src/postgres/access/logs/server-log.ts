@@ -1,16 +1,14 @@
 import { mkdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
-import { collectorFile, readRange } from './log-files.ts';
+import { collectorFile, readRange, stderrFile } from './log-files.ts';
 import { messagesIn } from './log-messages.ts';
 import type { PostgresOptions } from '../base/options.ts';
 import { lastLines } from '../../../system/run-program.ts';
 
 const QUOTED_LINES = 10;
 
-/** The server's output goes to a file, so that the server can outlive the agent. */
 export async function serverLogPath(options: PostgresOptions): Promise<string> {
   await mkdir(options.stateDir, { recursive: true, mode: 0o700 });
-  return join(options.stateDir, 'postgres.log');
+  return stderrFile(options.stateDir).path;
 }
 
 /** Quotes the end of what a failed start logged, both to stderr and through the logging collector. */

@@ -1,9 +1,9 @@
 // Finds crashed processes in the server's log. Only the postmaster learns how its children have ended.
 import { constants } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
-import { join } from 'node:path';
 import { forgeablePrefix } from '../../access/conf/log-prefix.ts';
-import { collectorFile, type LogFile } from '../../access/logs/log-files.ts';
+import { DETAIL_LABEL } from '../../access/logs/catalogs.ts';
+import { collectorFile, type LogFile, startOfNewText, stderrFile } from '../../access/logs/log-files.ts';
 import { messagesIn } from '../../access/logs/log-messages.ts';
 import { withoutLiterals } from '../../access/sql/without-literals.ts';
 import { CRASHES_MAX, type ProcessEnd } from './crash-record.ts';
@@ -15,13 +15,11 @@ const LINE_BYTES_MAX = 1_024;
 /** Enough for a message and the start of its statement. */
 const RECORD_BYTES_MAX = 4_096;
 const STATEMENT_LENGTH_MAX = 300;
-const FILE_CLOCK_LAG_MS = 1_000;
 const CHILD = /^([\p{L}\d '/-]{1,60}?(?: "[^"]{1,96}")?) ?\(PID:? (\d+)\)(.*)$/u;
 /** Translations keep the signal's number, and a colon before its description. */
 const SIGNAL = /^\D{1,60}(\d{1,2})[^\d:]{0,30}: [^\s:][^:]*$/;
 /** The codes 0 and 1 are ordinary ends. */
 const EXIT = /^ exited with exit code ([2-9]|\d{2,3})$/;
-const DETAIL = /^(D[EÉ]TAIL|DETALLE|DETTAGLI|ПОДРОБНОСТИ)$/;
 const NOT_THE_POSTMASTER = /^(ERROR|FATAL|WARNING|NOTICE|INFO|DEBUG|DETAIL|HINT|CONTEXT|STATEMENT|QUERY)$/;
 
 export class CrashLog {
@@ -32,7 +30,7 @@ export class CrashLog {
 
   constructor({ dataDir, stateDir }: { readonly dataDir: string; readonly stateDir: string }) {
     this.#dataDir = dataDir;
-    this.#stderr = { format: 'stderr', path: join(stateDir, 'postgres.log') };
+    this.#stderr = stderrFile(stateDir);
   }
 
   /** The crashes since the last call. A file that the logging collector has left is read once more. */
@@ -43,9 +41,7 @@ export class CrashLog {
     const files = [...this.#followed];
     for (const file of current.filter(({ path }) => !files.some((each) => each.path === path))) {
       const found = await stat(file.path).catch(() => undefined);
-      // Rotation may append to an old file, such as last Monday's.
-      const isNew = found === undefined || found.birthtimeMs >= this.#readAtMs - FILE_CLOCK_LAG_MS;
-      files.push({ ...file, offset: isNew ? 0 : found.size });
+      files.push({ ...file, offset: found === undefined ? 0 : startOfNewText(found, this.#readAtMs) });
     }
     const ends: ProcessEnd[] = [];
     for (const file of files) ends.push(...(await advance(file, this.#dataDir)));
@@ -123,7 +119,7 @@ function statementIn(record: string, format: LogFile['format']): string | undefi
   // In plain text, a statement continues on the lines that begin with a tab. Its line breaks matter, because they end comments.
   const text = format === 'stderr' ? record.replaceAll(/\n\t|\r/g, '\0') : closed(record, format);
   const [, detail] = messagesIn(text, format);
-  if (detail === undefined || !DETAIL.test(detail.severity)) return undefined;
+  if (detail === undefined || !DETAIL_LABEL.test(detail.severity)) return undefined;
   const statement = withoutLiterals(/: (.*)/s.exec(detail.text)?.[1]?.replaceAll('\0', '\n') ?? '');
   return statement.length > STATEMENT_LENGTH_MAX
     ? `${statement.slice(0, STATEMENT_LENGTH_MAX)}…`

@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import type { ServerTrouble, ServerTroubleKind } from '../../../core/model/healing.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { OneAtATime } from '../../../system/one-at-a-time.ts';
@@ -6,10 +5,10 @@ import type { Binaries } from '../../access/programs/binaries.ts';
 import type { DirectoryFacts } from '../../disk/protocol.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { forgeablePrefix } from '../../access/conf/log-prefix.ts';
-import { collectorFile, LogTail } from '../../access/logs/log-files.ts';
+import { collectorFile, LogTail, stderrFile } from '../../access/logs/log-files.ts';
 import { type LogMessage, messagesIn } from '../../access/logs/log-messages.ts';
 import { relayedMessage } from '../../access/logs/plain-line.ts';
-import { loadTranslations, Translations } from '../../access/logs/translations.ts';
+import { loadTranslator, Translator } from '../../access/logs/translator.ts';
 
 const TEXT_MAX = 300;
 /** The patterns are slow on a long text, and only a client's text is longer. */
@@ -55,15 +54,15 @@ const WAL_ARRIVES = /^(?:restored log file "[0-9A-F]{24}"|started streaming WAL)
 const SEVERITIES = /(?:LOG|FATAL|PANIC|WARNING)$/;
 const ENGLISH_LABELS =
   /(?:LOG|FATAL|PANIC|WARNING|DETAIL|ERROR|HINT|STATEMENT|CONTEXT|LOCATION|NOTICE|INFO|DEBUG|QUERY)$/;
-/** A message that was translated back has 0 for each argument. */
-const TRANSLATED_WAL_ARRIVES = /^(?:restored log file "0"|started streaming WAL)/;
+/** A message that was translated back has x for each text. */
+const TRANSLATED_WAL_ARRIVES = /^(?:restored log file "x"|started streaming WAL)/;
 
 /** Classifies a log message that explains why the server does not stream or start. Returns undefined for any other. */
-export function troubleFrom(message: LogMessage, translations = new Translations()): ServerTrouble | undefined {
-  const severity = translations.severity(message.severity);
+export function troubleFrom(message: LogMessage, translator = new Translator()): ServerTrouble | undefined {
+  const severity = translator.severity(message.severity);
   if (!SEVERITIES.test(severity) || (message.client !== undefined && severity !== 'PANIC')) return undefined;
   const searched = message.text.slice(0, SEARCHED_MAX);
-  const kind = kindOf(searched, severity, translations);
+  const kind = kindOf(searched, severity, translator);
   // The number differs with each attempt, which would make the same trouble look new.
   const text = searched
     .replace(/xlogtemp\.\d+/, 'xlogtemp')
@@ -72,9 +71,9 @@ export function troubleFrom(message: LogMessage, translations = new Translations
   return kind === undefined ? undefined : { kind, text: text.slice(0, TEXT_MAX) };
 }
 
-function kindOf(text: string, severity: string, translations: Translations): ServerTroubleKind | undefined {
+function kindOf(text: string, severity: string, translator: Translator): ServerTroubleKind | undefined {
   const matches = (part: string, pattern: RegExp): boolean =>
-    [part, ...translations.english(part)].some((form) => pattern.test(form));
+    [part, ...translator.samplesOf(part)].some((form) => pattern.test(form));
   const relayed = relayedMessage(text);
   if (relayed !== undefined) {
     if (severity !== 'FATAL' || !matches(text, RELAYS)) return undefined;
@@ -94,7 +93,7 @@ export class TroubleReader {
   readonly #looks = new OneAtATime();
   readonly #stderr = new LogTail();
   readonly #collected = new LogTail();
-  #translations: Translations | undefined;
+  #translator: Translator | undefined;
   #last: ServerTrouble | undefined;
   #postmasterPid: number | undefined;
 
@@ -102,7 +101,7 @@ export class TroubleReader {
     { stateDir, dataDir }: Pick<PostgresOptions, 'stateDir' | 'dataDir'>,
     binaries: () => Binaries | undefined,
   ) {
-    this.#stderrPath = join(stateDir, 'postgres.log');
+    this.#stderrPath = stderrFile(stateDir).path;
     this.#dataDir = dataDir;
     this.#binaries = binaries;
   }
@@ -154,19 +153,19 @@ export class TroubleReader {
       ...messagesIn(stderr, 'stderr', prefix),
       ...messagesIn(collected, file?.format ?? 'stderr', prefix),
     ];
-    const translations = await this.#translationsFor(messages);
+    const translator = await this.#translatorFor(messages);
     for (const message of messages) {
-      if (this.#last?.kind === 'walRemoved' && showsWalArriving(message, translations)) this.#last = undefined;
-      this.#last = troubleFrom(message, translations) ?? this.#last;
+      if (this.#last?.kind === 'walRemoved' && showsWalArriving(message, translator)) this.#last = undefined;
+      this.#last = troubleFrom(message, translator) ?? this.#last;
     }
   }
 
   /** The catalogs take time to read, so that waits for the first sign of another language. */
-  async #translationsFor(messages: readonly LogMessage[]): Promise<Translations | undefined> {
+  async #translatorFor(messages: readonly LogMessage[]): Promise<Translator | undefined> {
     const binaries = this.#binaries();
     if (binaries !== undefined && !messages.every((message) => looksEnglish(message)))
-      this.#translations ??= await loadTranslations(binaries, isKnownMessage);
-    return this.#translations;
+      this.#translator ??= await loadTranslator(binaries, isKnownMessage);
+    return this.#translator;
   }
 }
 
@@ -176,13 +175,13 @@ function looksEnglish({ severity, text }: LogMessage): boolean {
   return labels.every((label) => ENGLISH_LABELS.test(label)) && /^[ -~\s]*$/.test(text);
 }
 
-function showsWalArriving({ text }: LogMessage, translations: Translations | undefined): boolean {
+function showsWalArriving({ text }: LogMessage, translator: Translator | undefined): boolean {
   if (WAL_ARRIVES.test(text)) return true;
-  const forms = translations?.english(text.slice(0, SEARCHED_MAX)) ?? [];
+  const forms = translator?.samplesOf(text.slice(0, SEARCHED_MAX)) ?? [];
   return !text.includes('.history') && forms.some((form) => TRANSLATED_WAL_ARRIVES.test(form));
 }
 
-function isKnownMessage(english: string): boolean {
+function isKnownMessage(sample: string): boolean {
   const patterns = [...UPSTREAM_PATTERNS, ...OWN_PATTERNS].map(([, pattern]) => pattern);
-  return [TRANSLATED_WAL_ARRIVES, RELAYS, ...patterns].some((pattern) => pattern.test(english));
+  return [TRANSLATED_WAL_ARRIVES, RELAYS, ...patterns].some((pattern) => pattern.test(sample));
 }

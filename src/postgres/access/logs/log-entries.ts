@@ -1,23 +1,15 @@
 // Splits PostgreSQL's log into entries, each with what the log tells about its session and its statement.
-import { recordFromJson, textField } from '../../../core/layout/fields.ts';
-import type { LogFile } from '../../../postgres/access/logs/log-files.ts';
-import { CSV_COLUMN, csvRecords, type LogMessage, plainLines } from '../../../postgres/access/logs/log-messages.ts';
-import {
-  clientInPrefix,
-  type LoggedSession,
-  pidInPrefix,
-  sessionInPrefix,
-} from '../../../postgres/access/logs/plain-line.ts';
-import type { Translator } from '../../../postgres/access/logs/translator.ts';
+import type { LogFile } from './log-files.ts';
+import { plainLines } from './log-messages.ts';
+import { clientInPrefix, pidInPrefix, sessionInPrefix } from './plain-line.ts';
+import { type LogRecord, recordsIn } from './structured-log.ts';
+import type { Translator } from './translator.ts';
 
-export interface LogEntry extends LogMessage, LoggedSession {
+export interface LogEntry extends LogRecord {
   /** Only from a plain log, whose prefix may lack the names. */
   readonly pid?: number | undefined;
   /** It may be a part of a name that a client has sent. */
   readonly mayBeForged?: boolean;
-  readonly application?: string | undefined;
-  readonly statement?: string | undefined;
-  readonly context?: string | undefined;
 }
 
 const CONTINUATIONS = new Set(['DETAIL', 'HINT', 'QUERY', 'CONTEXT', 'STATEMENT', 'LOCATION', 'BACKTRACE']);
@@ -29,7 +21,7 @@ export function entriesIn(
   translator?: Translator,
   prefix?: string,
 ): readonly LogEntry[] {
-  const entries = format === 'stderr' ? plainEntries(text, translator, prefix) : structuredEntries(text, format);
+  const entries = format === 'stderr' ? plainEntries(text, translator, prefix) : recordsIn(text, format);
   return translator === undefined ? entries : entries.map((entry) => inEnglish(entry, translator));
 }
 
@@ -37,44 +29,6 @@ function inEnglish(entry: LogEntry, translator: Translator): LogEntry {
   const severity = translator.severity(entry.severity);
   const isTranslated = severity !== 'LOG' || entry.text.includes('PID');
   return { ...entry, severity, text: isTranslated ? translator.message(entry.text) : entry.text };
-}
-
-function structuredEntries(text: string, format: 'csvlog' | 'jsonlog'): readonly LogEntry[] {
-  return format === 'csvlog' ? csvRecords(text).map(fromCsv) : text.split('\n').flatMap(fromJson);
-}
-
-function fromCsv(fields: readonly string[]): LogEntry {
-  const field = (name: keyof typeof CSV_COLUMN): string | undefined => fields[CSV_COLUMN[name]] || undefined;
-  return {
-    severity: field('severity') ?? '',
-    text: field('message') ?? '',
-    user: field('user'),
-    database: field('database'),
-    address: field('address')?.replace(/:\d+$/, ''),
-    client: field('address'),
-    statement: field('statement'),
-    context: field('context'),
-    application: field('application'),
-  };
-}
-
-function fromJson(line: string): readonly LogEntry[] {
-  const record = recordFromJson(line) ?? {};
-  const text = textField(record, 'message');
-  if (text === undefined) return [];
-  return [
-    {
-      severity: textField(record, 'error_severity') ?? '',
-      text,
-      user: textField(record, 'user'),
-      database: textField(record, 'dbname'),
-      address: textField(record, 'remote_host'),
-      client: textField(record, 'remote_host'),
-      statement: textField(record, 'statement'),
-      context: textField(record, 'context'),
-      application: textField(record, 'application_name'),
-    },
-  ];
 }
 
 /** A short statement can look forged, so it counts, but it does not replace an earlier one. */
