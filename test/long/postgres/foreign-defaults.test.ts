@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { Login } from '../../../src/postgres/access/base/options.ts';
 import { withConnection } from '../../../src/postgres/access/sql/sql-connection.ts';
 import { deadlineIn } from '../../../src/system/deadline.ts';
+import type { Login } from '../../../src/system/libpq-defaults.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { realClock } from '../../support/real-clock.ts';
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { defaultPassword, withDefaultOptions } from '../../../src/postgres/access/sql/libpq-defaults.ts';
+import { defaultPassword, withDefaultOptions } from '../../../src/system/libpq-defaults.ts';
 
 const QUERY = { host: 'db1', port: 5432, databases: ['postgres'], username: 'admin' };
 

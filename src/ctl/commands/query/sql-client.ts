@@ -1,10 +1,10 @@
-// The connection for the user's SQL. Defaults come from PGUSER, PGPASSWORD, PGSSLMODE, ~/.pgpass and so on.
+// The connection for the user's SQL. Defaults come from PGUSER, PGPASSWORD, PGSSLMODE, ~/.pgpass and so on, as in libpq.
+import { existsSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
 import { Client, type ClientConfig, DatabaseError } from 'pg';
-import pgpass from 'pgpass';
 import type { Problem } from '../../../errors/problem.ts';
-import { readInputSync } from '../../../system/read-input.ts';
-import { systemAuthorities } from '../../../system/trust-store.ts';
+import { defaultPassword, inHome, type Login, withDefaultOptions } from '../../../system/libpq-defaults.ts';
+import { tlsOptions } from '../../../system/libpq-tls.ts';
 import { userName } from '../../../client/operator-identity.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
@@ -26,12 +26,12 @@ const PARSERS: Readonly<Record<number, (text: string) => unknown>> = {
 export async function connected(name: string, target: SqlTarget): Promise<Client | Problem> {
   const user = target.user ?? process.env['PGUSER'] ?? userName();
   const password = async (): Promise<string> => {
-    const found = await passwordFor({ ...target, user });
+    const found = await passwordFor(target, user);
     if (found === undefined) throw new KornakError(CTL_ERRORS.passwordRequired({ name, user }));
     return found;
   };
   try {
-    return await connectWithSslMode({ ...target, user, password });
+    return await connectWithSslMode({ ...target, user, password }, loginOf(user));
   } catch (error) {
     if (error instanceof KornakError) return error.problem;
     const problem = error instanceof DatabaseError ? CTL_ERRORS.loginRejected : CTL_ERRORS.sqlUnreachable;
@@ -39,25 +39,30 @@ export async function connected(name: string, target: SqlTarget): Promise<Client
   }
 }
 
-/** Uses libpq's order. Called only when the server asks for a password. */
-async function passwordFor({ host, port, user, database, password }: SqlTarget): Promise<string | undefined> {
-  const given = [password, process.env['PGPASSWORD']].find(Boolean);
-  const connection = { host, port, user, database: database ?? process.env['PGDATABASE'] ?? user };
-  return (
-    given ??
-    new Promise((resolve) => {
-      pgpass(connection, resolve);
-    })
-  );
+/** Called only when the server asks for a password. */
+async function passwordFor(target: SqlTarget, username: string): Promise<string | undefined> {
+  const { host = 'localhost', port = 5432, database = process.env['PGDATABASE'] ?? username, password } = target;
+  return password || (await defaultPassword({ host, port, databases: [database], username })).password;
 }
 
-async function connectWithSslMode(target: ClientConfig): Promise<Client> {
-  const mode = process.env['PGSSLMODE'] ?? (process.env['PGSSLROOTCERT'] === 'system' ? 'verify-full' : 'prefer');
+/** Unlike libpq, this verifies with the system's authorities if there is no root certificate. Those need the host name too. */
+function loginOf(username: string): Login {
+  const login = withDefaultOptions({ username });
+  const { sslmode = '', sslrootcert = existsSync(inHome('.postgresql/root.crt')) ? '' : 'system' } =
+    login.options ?? {};
+  const usesSystem = sslmode.startsWith('verify') && sslrootcert === 'system';
+  return usesSystem ? { username, options: { ...login.options, sslrootcert, sslmode: 'verify-full' } } : login;
+}
+
+async function connectWithSslMode(target: ClientConfig, login: Login): Promise<Client> {
+  const { sslmode = 'prefer' } = login.options ?? {};
+  const ssl = sslmode !== 'disable' && (await tlsOptions(target.host ?? 'localhost', login));
   try {
-    return await connect(target, mode !== 'disable' && tlsOptions(mode));
+    return await connect(target, ssl);
   } catch (error) {
-    const mayBeTls = error instanceof DatabaseError ? error.code === '28000' : /SSL|TLS/.test(String(error));
-    if (mayBeTls && ['prefer', 'allow'].includes(mode)) return connect(target, false);
+    const mayBeTls =
+      error instanceof DatabaseError ? error.code === '28000' : /SSL|TLS|certificate/.test(String(error));
+    if (mayBeTls && ['prefer', 'allow'].includes(sslmode)) return connect(target, false);
     throw error;
   }
 }
@@ -77,15 +82,4 @@ async function connect(target: ClientConfig, ssl: ConnectionOptions | false): Pr
     throw error;
   });
   return client;
-}
-
-function tlsOptions(mode: string): ConnectionOptions {
-  const [ca, cert, key] = ['PGSSLROOTCERT', 'PGSSLCERT', 'PGSSLKEY'].map((name) => {
-    const path = process.env[name];
-    return path === undefined || path === 'system' ? undefined : readInputSync(path);
-  });
-  const rejectUnauthorized = ca !== undefined || mode.startsWith('verify');
-  const needsName = mode === 'verify-full' || ca === undefined;
-  const trusted = ca ?? (rejectUnauthorized ? systemAuthorities() : undefined);
-  return { ca: trusted, cert, key, rejectUnauthorized, ...(!needsName && { checkServerIdentity: () => undefined }) };
 }

@@ -1,7 +1,7 @@
 // Completes a connection string as psql would on this machine: from a service file, the environment and the password file.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { defaultPassword, inHome } from '../../../postgres/access/sql/libpq-defaults.ts';
+import { defaultPassword, inHome } from '../../../system/libpq-defaults.ts';
 import { exists } from '../../../system/write-file.ts';
 import { errorText } from '../../query.ts';
 import { invalidSource, type Keywords, parseConnectionString } from './connection-string.ts';

@@ -3,7 +3,7 @@ import { recordFromJson } from '../../../core/layout/fields.ts';
 import type { JsonRecord } from '../../../core/basics/json-record.ts';
 import { literal } from '../../../core/model/sql-quote.ts';
 import { roleStatements } from '../../../postgres/jobs/bootstrap/create-roles.ts';
-import type { Login } from '../../../postgres/access/base/options.ts';
+import type { Login } from '../../../system/libpq-defaults.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { isVerifierOf } from '../../../postgres/access/sql/password-verifier.ts';
 import type { CopyServer } from '../../copies/copy-server.ts';

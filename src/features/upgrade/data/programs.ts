@@ -6,11 +6,11 @@ import {
   findBinaries,
   usualBinDirs,
 } from '../../../postgres/access/programs/binaries.ts';
-import { withDefaultOptions } from '../../../postgres/access/sql/libpq-defaults.ts';
 import { NO_TEMP_FILE_LIMIT, sessionOptions } from '../../../postgres/access/sql/session-settings.ts';
 import { withToolLogin } from '../../../postgres/jobs/context/tool-login.ts';
 import { type Deadline, deadlineIn } from '../../../system/deadline.ts';
 import { isExecutable } from '../../../system/executable.ts';
+import { withDefaultOptions } from '../../../system/libpq-defaults.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure, type ProgramResult } from '../../../system/run-program.ts';
 import { isSafeBinDir } from '../../../system/upgrade-file.ts';

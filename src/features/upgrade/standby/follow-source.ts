@@ -4,9 +4,9 @@ import { type Source, whyNotReplaceable } from '../../../core/stop/source-writes
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
 import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
-import { withDefaultOptions } from '../../../postgres/access/sql/libpq-defaults.ts';
 import { withConnection } from '../../../postgres/access/sql/sql-connection.ts';
 import { deadlineIn, poll } from '../../../system/deadline.ts';
+import { withDefaultOptions } from '../../../system/libpq-defaults.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { readUpgradeFile, writeUpgradeFile } from '../../../system/upgrade-file.ts';
 import { type Host, hostOf, readView } from '../../copies/host.ts';

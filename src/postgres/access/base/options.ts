@@ -1,21 +1,12 @@
-import type { Redacted } from '../../../core/model/redacted.ts';
 import type { BootstrapMethod, ReplicaMethod } from '../../../core/model/user-programs.ts';
 import type { RoleSettings } from '../../../core/settings/role-settings.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import type { LogLevel } from '../../../ports/log.ts';
 import type { SystemAccount } from '../../../system/as-account.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { Login } from '../../../system/libpq-defaults.ts';
 import type { ServedAddress } from '../processes/served-address.ts';
 import type { ConfigMove } from '../../../system/upgrade-file.ts';
-
-export interface Login {
-  readonly username: string;
-  readonly password?: Redacted<string> | undefined;
-  /** libpq options, such as sslmode and sslcert. */
-  readonly options?: Readonly<Record<string, string>> | undefined;
-  /** The passphrase of `sslkey`. */
-  readonly sslPassword?: Redacted<string> | undefined;
-}
 
 /** A user's program, run as the agent's user. */
 export interface Hook {

@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
 import type { Upstream } from '../../../core/model/local-postgres.ts';
-import type { Login, PostgresOptions } from '../base/options.ts';
+import type { Login } from '../../../system/libpq-defaults.ts';
+import type { PostgresOptions } from '../base/options.ts';
 import { ensureDirectory, writeFileIfChanged } from '../../../system/write-file.ts';
 
 /** Writes a password file with one login, for a tool or the WAL receiver. Does nothing if there is no password. */

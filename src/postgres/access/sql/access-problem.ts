@@ -1,6 +1,6 @@
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import type { Login } from '../base/options.ts';
+import type { Login } from '../../../system/libpq-defaults.ts';
 
 /** Recognizes a refusal by another server in a tool's output, which has no SQLSTATE. */
 export function accessProblem(

@@ -1,6 +1,7 @@
 import type { FollowTarget } from '../../../core/model/job.ts';
 import type { Upstream } from '../../../core/model/local-postgres.ts';
-import { type Login, type PostgresOptions, pgpassFileOf } from '../base/options.ts';
+import type { Login } from '../../../system/libpq-defaults.ts';
+import { type PostgresOptions, pgpassFileOf } from '../base/options.ts';
 
 /** Builds a libpq keyword/value string. It never contains the password, which is read from the pgpass file. */
 export function conninfo(pairs: Readonly<Record<string, string | number | undefined>>): string {

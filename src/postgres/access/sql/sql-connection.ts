@@ -3,14 +3,13 @@ import type { ConnectionOptions } from 'node:tls';
 import { Client, type ClientConfig } from 'pg';
 import { literal } from '../../../core/model/sql-quote.ts';
 import { atMost, type Deadline, onCancel, remainingMs, within } from '../../../system/deadline.ts';
+import { defaultPassword, type Login, withDefaultOptions } from '../../../system/libpq-defaults.ts';
+import { tlsOptions, type Transport, transportsFor } from '../../../system/libpq-tls.ts';
 import { reasonOf } from '../base/job-failure.ts';
 import { OneAtATime } from '../../../system/one-at-a-time.ts';
-import type { Login } from '../base/options.ts';
 import { type FailedBackend, SqlFailure, TLS_FILES_LATE } from '../base/sql-failure.ts';
 import { withForkFailure } from './fork-failure.ts';
-import { defaultPassword, withDefaultOptions } from './libpq-defaults.ts';
 import { hasLoginTriggers, newerTimeouts, NO_EVENT_TRIGGERS, SEARCH_PATH, sessionOptions } from './session-settings.ts';
-import { tlsOptions, type Transport, transportsFor } from './sql-tls.ts';
 
 export interface SqlPlace {
   readonly host: string;

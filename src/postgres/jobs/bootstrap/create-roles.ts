@@ -1,8 +1,9 @@
 import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import { identifier, literal } from '../../../core/model/sql-quote.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
+import type { Login } from '../../../system/libpq-defaults.ts';
 import { JobFailure } from '../../access/base/job-failure.ts';
-import type { Login, PostgresOptions } from '../../access/base/options.ts';
+import type { PostgresOptions } from '../../access/base/options.ts';
 import { lastLines, programFailure, runProgram } from '../../../system/run-program.ts';
 import { atMost } from '../../../system/deadline.ts';
 import { assertServedBy } from '../../access/sql/served-by.ts';

@@ -1,4 +1,4 @@
-import type { Login } from '../../access/base/options.ts';
+import type { Login } from '../../../system/libpq-defaults.ts';
 import type { JobContext } from './job-context.ts';
 
 export function rewindLogin(context: JobContext): Login {

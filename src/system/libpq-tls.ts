@@ -1,5 +1,6 @@
-// Implements libpq's TLS options for the agent's own connections.
-import { readdir, readFile } from 'node:fs/promises';
+// Implements libpq's TLS options for the connections that Kornak opens itself.
+import { createReadStream } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   checkServerIdentity,
@@ -8,9 +9,9 @@ import {
   type SecureContext,
   type SecureContextOptions,
 } from 'node:tls';
-import { systemAuthorities } from '../../../system/trust-store.ts';
-import type { Login } from '../base/options.ts';
-import { inHome } from './libpq-defaults.ts';
+import { inHome, type Login } from './libpq-defaults.ts';
+import { readInput } from './read-input.ts';
+import { systemAuthorities } from './trust-store.ts';
 
 export type Transport = 'plain' | 'tls';
 
@@ -50,7 +51,7 @@ async function clientCertificate({ sslcert, sslkey }: Readonly<Record<string, st
   const cert = await namedOrDefault(sslcert, 'postgresql.crt');
   if (cert === undefined) return {};
   if (sslkey === undefined && cert.includes('PRIVATE KEY')) return { cert, key: cert };
-  return { cert, key: await readFile(sslkey ?? inHome('.postgresql/postgresql.key')) };
+  return { cert, key: await readTlsFile(sslkey ?? inHome('.postgresql/postgresql.key')) };
 }
 
 /** By the content of a login's files. Parsing them, or the system's authorities, takes too long to repeat for every connection. */
@@ -70,10 +71,16 @@ async function revocations({ sslcrl, sslcrldir }: Readonly<Record<string, string
   const names = sslcrldir === undefined ? [] : await readdir(sslcrldir);
   const paths = names.filter((name) => /\.r\d+$/.test(name)).map((name) => join(sslcrldir ?? '', name));
   const file = sslcrl === undefined && sslcrldir !== undefined ? undefined : await namedOrDefault(sslcrl, 'root.crl');
-  return [...(file === undefined ? [] : [file]), ...(await Promise.all(paths.map((path) => readFile(path))))];
+  return [...(file === undefined ? [] : [file]), ...(await Promise.all(paths.map(readTlsFile)))];
 }
 
 /** A file that is named must be readable. The default one may be missing. */
 function namedOrDefault(path: string | undefined, defaultName: string): Promise<Buffer | undefined> {
-  return path === undefined ? readFile(inHome(`.postgresql/${defaultName}`)).catch(() => undefined) : readFile(path);
+  return path === undefined
+    ? readTlsFile(inHome(`.postgresql/${defaultName}`)).catch(() => undefined)
+    : readTlsFile(path);
+}
+
+function readTlsFile(path: string): Promise<Buffer> {
+  return readInput(createReadStream(path), path);
 }

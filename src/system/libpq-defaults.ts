@@ -2,7 +2,16 @@
 import { readFile, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import type { Login } from '../base/options.ts';
+import type { Redacted } from '../core/model/redacted.ts';
+
+export interface Login {
+  readonly username: string;
+  readonly password?: Redacted<string> | undefined;
+  /** libpq options, such as sslmode and sslcert. */
+  readonly options?: Readonly<Record<string, string>> | undefined;
+  /** The passphrase of `sslkey`. */
+  readonly sslPassword?: Redacted<string> | undefined;
+}
 
 type Environment = Readonly<NodeJS.ProcessEnv>;
 
@@ -28,7 +37,7 @@ export function withDefaultOptions(login: Login, env: Environment = process.env)
   return { ...login, options };
 }
 
-/** A path in the home directory of the agent's account. */
+/** A path in the home directory of this process's account. */
 export function inHome(path: string, env: Environment = process.env): string {
   const { HOME: home = '' } = env;
   try {
