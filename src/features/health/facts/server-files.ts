@@ -5,6 +5,7 @@ import { isAbsolute, join, resolve } from 'node:path';
 import { booleanFromWord } from '../../../core/settings/boolean-word.ts';
 import { confNamesOf, configDirOf, confPathOf, programIn } from '../../../postgres/access/base/options.ts';
 import { type FileSetting, inEffect, readSettings } from '../../../postgres/access/conf/read-settings.ts';
+import { TLS_FILES } from '../../../postgres/access/conf/tls-files.ts';
 import { PLAIN_LOG_ARGUMENTS } from '../../../postgres/jobs/trial/trial-place.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { runProgram } from '../../../system/run-program.ts';
@@ -21,14 +22,6 @@ export interface FileMistake {
 export type ServerPlace = Pick<LocalMember, 'config' | 'dataDir' | 'runAs' | 'sql'>;
 type Settings = ReadonlyMap<string, FileSetting>;
 
-/** The files that a start with `ssl = on` loads, and their defaults. */
-const TLS_FILES = {
-  ssl_cert_file: 'server.crt',
-  ssl_key_file: 'server.key',
-  ssl_ca_file: '',
-  ssl_crl_file: '',
-  ssl_dh_params_file: '',
-};
 const SQL_MS = 2_500;
 const DIRECTORIES = `select max(setting) filter (where name = 'BINDIR') as bin, max(setting) filter (where name = 'PKGLIBDIR') as lib from pg_config`;
 

@@ -6,6 +6,7 @@ import { masked } from '../../../core/settings/mask.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import type { ServerFiles } from '../../../postgres/access/conf/debian-clusters.ts';
+import { TLS_FILES } from '../../../postgres/access/conf/tls-files.ts';
 import { ownFilesIn } from '../../../postgres/jobs/directories/own-files.ts';
 import { programFailure } from '../../../system/run-program.ts';
 import { copyOwned, ensureDirectory, exists, writeFileIfChanged } from '../../../system/write-file.ts';
@@ -21,20 +22,12 @@ export interface TrialParts extends Hosts {
   readonly newDir: string;
 }
 
-const TLS_FILES = {
-  ssl_cert_file: 'server.crt',
-  ssl_key_file: 'server.key',
-  ssl_ca_file: '',
-  ssl_crl_file: '',
-  ssl_crl_dir: '',
-  ssl_dh_params_file: '',
-};
 const RESTORE_MS = 30_000;
 /** Besides the second timeline, which a replica asks for first. An archive may have expired the early ones. */
 const RECENT_TIMELINES = 4;
 
 function tlsFiles({ dataDir }: Host, { settings }: ServerFiles): Record<string, string> {
-  const paths = Object.entries(TLS_FILES).flatMap(([name, usual]) => {
+  const paths = Object.entries({ ...TLS_FILES, ssl_crl_dir: '' }).flatMap(([name, usual]) => {
     const path = settings.get(name)?.value ?? usual;
     return path === '' ? [] : [[name, resolve(dataDir, path)] as const];
   });

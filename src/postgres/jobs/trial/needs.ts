@@ -6,19 +6,18 @@ import { type Deadline, within } from '../../../system/deadline.ts';
 import { bindBriefly } from '../../../system/tcp-probe.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { runProgram, shellTest } from '../../../system/run-program.ts';
+import { TLS_FILES } from '../../access/conf/tls-files.ts';
 import { isMadeByRoot } from '../../access/programs/server-directories.ts';
 import { localPlace } from '../../access/sql/sql-places.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { Catalogue } from './catalogue.ts';
 import { type TrialPlace, valueIn } from './trial-place.ts';
 
-const TLS_FILES = ['ssl_cert_file', 'ssl_key_file', 'ssl_ca_file', 'ssl_crl_file', 'ssl_dh_params_file'];
-
 /** Absolute paths by parameter name. Empty if TLS is off. */
 export async function tlsFiles(place: TrialPlace, confPath: string): Promise<Readonly<Record<string, string>>> {
   const files: Record<string, string> = {};
   if ((await valueIn(place, confPath, 'ssl')) !== 'on') return files;
-  for (const name of TLS_FILES) {
+  for (const name of Object.keys(TLS_FILES)) {
     const path = (await valueIn(place, confPath, name)) ?? '';
     if (path !== '') files[name] = resolve(place.options.dataDir, path);
   }
