@@ -1,4 +1,4 @@
-import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { CONFIG_ERRORS } from '../errors/config.ts';
 import { Refusal } from './refusal.ts';
 
@@ -11,7 +11,8 @@ export class UnsupportedEncoding extends Refusal {
  * Throws UnsupportedEncoding. `source` names the file in that message.
  */
 export function decodeText(bytes: Uint8Array, source: string): string {
-  const text = legacyHookDecode(bytes, 'utf-8');
+  // The library's own decoder sets up five converters when it is loaded, which would delay every kornakctl command.
+  const text = new TextDecoder(getBOMEncoding(bytes) ?? 'utf-8').decode(bytes);
   // The other forms of Unicode have a zero byte in their first character.
   if (!text.slice(0, 2).includes('\0')) return text;
   throw new UnsupportedEncoding(CONFIG_ERRORS.invalidEncoding({ detail: `${source} ${UnsupportedEncoding.reason}` }));

@@ -1,13 +1,13 @@
 // pgBackRest on a standby must start and stop the backup on the primary. The primary runs a TLS server for the duration of that backup.
-import { once } from 'node:events';
-import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import type { Member } from '../../../core/model/cluster.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
-import { atMost, type Deadline, poll, within } from '../../../system/deadline.ts';
+import { atMost, type Deadline, poll, remainingMs, within } from '../../../system/deadline.ts';
+import { bindBriefly, tryConnecting } from '../../../system/tcp-probe.ts';
+import { urlHost } from '../../../system/url-host.ts';
 import { writeFileIfChanged } from '../../../system/write-file.ts';
 import { BACKUP_API } from '../api.ts';
 import type { Setup } from '../member/setup.ts';
@@ -52,7 +52,7 @@ function leaderHost({ context }: Setup): string {
   const url = view?.members.find(({ name }) => name === view.leader?.name)?.data.connUrl ?? '';
   if (!URL.canParse(url))
     throw new KornakError(BACKUP_ERRORS.notReady({ member: context.name, detail: 'the cluster has no leader' }));
-  return new URL(url).hostname.replaceAll(/^\[|\]$/g, '');
+  return urlHost(url);
 }
 
 /** Runs `work` while the server accepts this one replica. */
@@ -68,7 +68,8 @@ export async function withServer<T>(
   const [certificate, peer] = await Promise.all([
     newIdentity(setup, 'kornak-primary', host),
     callFeature(context, replica, { ...BACKUP_API.replicaCertificate, params: { repo: setup.name } }),
-    assertFree(host, port),
+    // The replica must not talk to another program that has the port.
+    bindBriefly({ host, port }),
   ]).catch((error: unknown) => {
     throw new KornakError(BACKUP_ERRORS.replicaUnusable({ member: replica.name, detail: reasonOf(error) }));
   });
@@ -91,13 +92,6 @@ export async function withServer<T>(
     stop.abort();
     await ended;
   }
-}
-
-/** The replica must not talk to another program that has the port. */
-async function assertFree(host: string, port: number): Promise<void> {
-  const server = createServer().listen({ host, port });
-  await once(server, 'listening');
-  await once(server.close(), 'close');
 }
 
 function tlsFiles(setup: Setup): Readonly<Record<string, string>> {
@@ -128,11 +122,6 @@ export async function standbyOptions(setup: Setup, link: PrimaryLink, deadline: 
 }
 
 async function isListening(host: string, port: number, deadline: Deadline): Promise<true | undefined> {
-  const socket = connect({ host, port });
-  const connected = await within(
-    once(socket, 'connect').catch(() => undefined),
-    deadline,
-  );
-  socket.destroy();
-  return connected && true;
+  const result = await within(tryConnecting(host, port, remainingMs(deadline)), deadline);
+  return result?.kind === 'accepted' || undefined;
 }
