@@ -25,7 +25,7 @@ describe.skipIf(machinesMissing())('a start with one machine', { timeout: 300_00
   const password = (user: string): Promise<string> => lab.operator.run(`cat shop.secrets/users/${user}.password`);
 
   beforeAll(async () => {
-    lab = await SetupLab.create(3, { cloud: true });
+    lab = await SetupLab.create(3, { cloud: true, withKornak: [] });
     client = lab.client(await lab.apply(file([1], { shop: {}, reports: {} }, 'shop')));
     await client.sql('CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id');
   }, 600_000);
