@@ -65,7 +65,7 @@ const DETAIL_CHARS = 400;
 let holder: RecordHolder | undefined;
 
 /** A drill waits long enough for a short backup to finish. */
-function recordRequest(record: NewRecord): OperationRequest {
+export function recordRequest(record: NewRecord): OperationRequest {
   return record.kind === 'setup'
     ? { ...record, withoutEtcd: 'continue' }
     : { ...record, waitMs: 45_000, waitsFor: ({ kind }) => kind !== record.kind };
