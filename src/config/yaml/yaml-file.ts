@@ -17,7 +17,7 @@ export interface YamlFile {
   readonly findings: readonly Finding[];
 }
 
-/** Accepts any line ends. Findings never quote the text, which may contain passwords. */
+/** Accepts any line ends and a byte order mark. Findings never quote the text, which may contain passwords. */
 export function readYaml(written: string, file: string): YamlFile {
   const text = normalizedText(written);
   const strict = readText(text, file);
@@ -26,9 +26,9 @@ export function readYaml(written: string, file: string): YamlFile {
   return lenient.map === undefined ? strict : lenient;
 }
 
-/** With Unix line ends. */
+/** Without a byte order mark, and with Unix line ends. */
 export function normalizedText(written: string): string {
-  return written.replaceAll(/\r{1,2}\n|\r/g, '\n');
+  return written.replace(/^\uFEFF+/, '').replaceAll(/\r{1,2}\n|\r/g, '\n');
 }
 
 function readText(text: string, file: string): YamlFile {

@@ -62,7 +62,8 @@ export async function readClusterFile(path: string): Promise<ClusterSpec> {
   // The file may have come from a node, whose copy belongs to postgres.
   if (spec.ssh.configFile !== undefined && postgresIfItControls(spec.ssh.configFile) !== undefined)
     throw new Refusal(SECRETS_ERRORS.unsafeSshConfig({ path: spec.ssh.configFile }));
-  return { ...spec, text: decodeText(await readFile(path), path) };
+  // The hosts' copy is looked up in git by its hash, so it keeps the byte order mark.
+  return { ...spec, text: decodeText(await readFile(path), path, { keepsMark: true }) };
 }
 
 export function decodeClusterText(text: string, path: string): ClusterSpec {

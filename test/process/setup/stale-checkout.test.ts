@@ -1,11 +1,11 @@
 // Real git checkouts apply their cluster file to an imaginary node.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { CHECKOUT_ERRORS } from '../../../src/errors/features/team.ts';
-import { decodeClusterText } from '../../../src/setup/cluster-file/read-cluster-file.ts';
+import { readClusterFile } from '../../../src/setup/cluster-file/read-cluster-file.ts';
 import { withAppliedFile } from '../../../src/setup/credentials/directory.ts';
 import { recordFiles, recordId } from '../../../src/setup/installed/file-record.ts';
 import { checkOrigin } from '../../../src/setup/reconcile/file-origin.ts';
@@ -52,10 +52,12 @@ async function apply(name, options = {}) {
   later();
   vi.stubEnv('SUDO_USER', name);
   const file = join(root, name, 'cluster.yml');
-  const [text, stored] = [readFileSync(file, 'utf8'), directories.get(name) ?? new Map()];
+  const spec = await readClusterFile(file);
+  const { text } = spec;
+  const stored = directories.get(name) ?? new Map();
   const files = new Map(Object.entries(onNode).map(([path, content]) => [path, { content }]));
   const hosts = [{ name: 'n1', facts: { files, manifest: { files: [...files.keys()] }, appliedAt: 'Monday' } }];
-  const { record, warnings } = await checkOrigin({ file, ...options }, decodeClusterText(text, file), hosts, stored);
+  const { record, warnings } = await checkOrigin({ file, ...options }, spec, hosts, stored);
   if (options.dryRun) return warnings.join();
   onNode = { [PATHS.clusterFile]: text, [PATHS.fileRecord]: recordFiles(record, text, hosts).get('n1') };
   directories.set(name, withAppliedFile(stored, text, record && recordId(record)));
@@ -163,6 +165,14 @@ it('shallow jobs work for two commits that were both pushed before the first was
   }
   await apply('one');
   expect(await apply('two')).toContain('cannot tell');
+});
+
+it('a file with a byte order mark is found in the history', async () => {
+  commit('alice', `\uFEFF${THEIRS}`);
+  await apply('alice');
+  sh('bob', 'git pull -q');
+  commit('bob', `\uFEFF${BOTH}`);
+  expect(await apply('bob')).toBe('');
 });
 
 describe('without git', () => {
