@@ -172,7 +172,7 @@ function addControl(stage, values) {
   );
   const unchanging = files.map(({ path }) => path).filter((path) => !path.startsWith('etc/'));
   put(join(control, 'md5sums'), checksumList(stage, unchanging, 'md5'));
-  for (const name of ['conffiles', 'triggers', 'postinst', 'prerm', 'postrm']) {
+  for (const name of ['conffiles', 'triggers', 'preinst', 'postinst', 'prerm', 'postrm']) {
     cpSync(join(source, name), join(control, name));
     chmodSync(join(control, name), /^p(re|ost)/.test(name) ? 0o755 : 0o644);
   }

@@ -18,11 +18,12 @@ export type Arguments =
       readonly dsn: string | undefined;
       readonly file: string | undefined;
     }
+  | { readonly kind: 'checkUpgrade'; readonly pid: number }
   | { readonly kind: 'run'; readonly paths: readonly string[] }
   /** `agentArgs` are the arguments of the child agent. */
   | { readonly kind: 'supervise'; readonly agentArgs: readonly string[] };
 
-const MODES = ['supervise', 'validate-config', 'generate-sample-config', 'generate-config'] as const;
+const MODES = ['supervise', 'validate-config', 'check-upgrade', 'generate-sample-config', 'generate-config'] as const;
 
 export const usage = `usage: kornak FILE.yml [FILE.yml | DIRECTORY]...
        kornak demo [OPTION]...
@@ -46,6 +47,8 @@ or manage a cluster, see "kornakctl --help".
                               anything that is not reachable from this host
     --ignore-listen-port, -i  do not check whether the ports are free
     --print, -p               print the merged configuration, with secrets as ***
+  --check-upgrade PID         check that this version accepts the configuration of
+                              the running agent PID, and exit: 0 yes, 1 no
   --generate-sample-config    print a sample configuration, or write it to FILE.yml
   --generate-config           the same, for a PostgreSQL that is running on this host
     --dsn DSN                 superuser connection string for that server; defaults
@@ -64,7 +67,7 @@ export function readArguments(args: readonly string[]): Arguments {
   const { values, positionals: paths } = parsed(args);
   if (values.help === true) return { kind: 'help' };
   if (values.version === true) return { kind: 'version' };
-  const [mode, other] = MODES.filter((each) => values[each] === true);
+  const [mode, other] = MODES.filter((each) => values[each] !== undefined);
   if (other !== undefined) throw new WrongUsage(AGENT_ERRORS.conflictingModes({ mode: String(mode), other }));
   const isStrict = values.strict === true;
   const prints = values.print === true;
@@ -73,9 +76,15 @@ export function readArguments(args: readonly string[]): Arguments {
   // A user who meant to validate must not start an agent by accident.
   if (isStrict || prints) throw new WrongUsage(AGENT_ERRORS.needsValidateConfig());
   if (mode === undefined) return { kind: 'run', paths };
+  if (mode === 'check-upgrade') return { kind: 'checkUpgrade', pid: pidFrom(values[mode]) };
   // After `--`, a path may begin with a dash.
   if (mode === 'supervise') return { kind: 'supervise', agentArgs: ['--', ...paths] };
   return { kind: 'generate', isSample: mode === 'generate-sample-config', dsn: values.dsn, file: paths[0] };
+}
+
+function pidFrom(text = ''): number {
+  if (/^[1-9]\d{0,9}$/.test(text)) return Number(text);
+  throw new WrongUsage(AGENT_ERRORS.invalidArguments({ detail: '--check-upgrade needs the pid of a running agent' }));
 }
 
 function parsed(args: readonly string[]) {
@@ -87,6 +96,7 @@ function parsed(args: readonly string[]) {
         'validate-config': { type: 'boolean' },
         'generate-sample-config': { type: 'boolean' },
         'generate-config': { type: 'boolean' },
+        'check-upgrade': { type: 'string' },
         dsn: { type: 'string' },
         print: { type: 'boolean', short: 'p' },
         supervise: { type: 'boolean' },

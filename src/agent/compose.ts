@@ -46,6 +46,7 @@ import { awaitRunningCluster, lacksCluster } from './upstream-check.ts';
 import { checkName } from './name-check.ts';
 import { storedConfig } from './open-store.ts';
 import type { Place } from './prepare.ts';
+import { refuseOldMembers } from './release-check.ts';
 import { Refusal } from '../system/refusal.ts';
 import { guardProgram } from './own-programs.ts';
 import { serviceStatusReporter } from './service-status.ts';
@@ -294,7 +295,9 @@ async function checkBeforeStart(
   ]);
   refuseLogin(found);
   if (isAwaited) return { found, isAwaited };
-  await checkName({ store, log: log.of('dcs'), storePrefix, name, access: ports.peers.access, isOver, sleep });
+  const check = { log: log.of('dcs'), access: ports.peers.access };
+  const others = await checkName({ ...check, store, storePrefix, name, isOver, sleep });
+  await refuseOldMembers(others, { ...check, isPostgresRunning: found.postmaster !== undefined });
   await checkEtcd(initial, postgres, found, isOver);
   return { found, isAwaited };
 }

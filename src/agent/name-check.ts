@@ -7,6 +7,7 @@ import type { Log } from '../ports/log.ts';
 import type { Store } from '../ports/store.ts';
 import { type ApiClientOptions, withPath } from '../api/client.ts';
 import { httpGet } from './http-peers.ts';
+import type { OtherMember } from './release-check.ts';
 import { isLoginRefusal } from '../store/login-refusal.ts';
 import { Refusal } from '../system/refusal.ts';
 
@@ -27,36 +28,38 @@ const againMsMax = 10_000;
 
 /**
  * Refuses a name that a running member has, because the two would overwrite each other's keys. A key left by a previous run of
- * this agent does not count: its REST API is not listening yet. Waits for etcd without a time limit.
+ * this agent does not count: its REST API is not listening yet. Waits for etcd without a time limit. Returns the other members.
  */
-export async function checkName(check: NameCheck): Promise<void> {
+export async function checkName(check: NameCheck): Promise<readonly OtherMember[]> {
   const { store, log, name, isOver, sleep } = check;
   const { members } = keysBelow(check.storePrefix);
   for (let attempt = 1; !isOver(); attempt += 1) {
     const answer = await store.range(members, { budgetMs: readMs });
     if (answer.kind === 'ok') {
-      refuseSlotClash(
-        answer.keyValues.map(({ key }) => key.slice(members.length)),
-        name,
-      );
-      return refuseRunningNamesake(answer.keyValues.find(({ key }) => key === members + name)?.value, check);
+      const all = answer.keyValues.map(({ key, value }) => ({
+        name: key.slice(members.length),
+        data: decodeMember(value).value,
+      }));
+      const others = all.filter((member) => member.name !== name);
+      refuseSlotClash(others, name);
+      await refuseRunningNamesake(all.find((member) => member.name === name)?.data.apiUrl, check);
+      return others;
     }
     if (isLoginRefusal(answer)) throw new Refusal(AGENT_ERRORS.etcdLoginRefused({ detail: answer.why }));
     log.log('WARNING', `waiting on etcd: ${answer.why}`);
     await sleep(backOffMs(attempt, 500, againMsMax));
   }
+  return [];
 }
 
 /** PostgreSQL compares standby names case-insensitively, and two members cannot stream from one slot. */
-function refuseSlotClash(others: readonly string[], name: string): void {
-  const alike = others.find((other) => other !== name && slotNameOf(other) === slotNameOf(name));
+function refuseSlotClash(others: readonly OtherMember[], name: string): void {
+  const alike = others.find((other) => slotNameOf(other.name) === slotNameOf(name));
   if (alike === undefined) return;
-  throw new Refusal(AGENT_ERRORS.slotNameInUse({ name, other: alike, slot: slotNameOf(name) }));
+  throw new Refusal(AGENT_ERRORS.slotNameInUse({ name, other: alike.name, slot: slotNameOf(name) }));
 }
 
-async function refuseRunningNamesake(value: string | undefined, { name, log, access }: NameCheck): Promise<void> {
-  const decoded = value === undefined ? undefined : decodeMember(value);
-  const apiUrl = decoded?.value.apiUrl;
+async function refuseRunningNamesake(apiUrl: string | undefined, { name, log, access }: NameCheck): Promise<void> {
   const url = apiUrl === undefined ? undefined : withPath(apiUrl, '/liveness');
   if (url === undefined) return;
   const answer = await httpGet(url, livenessMs, access);

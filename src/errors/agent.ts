@@ -106,6 +106,16 @@ export const AGENT_ERRORS = {
     message: 'a member named {name} is already running at {apiUrl}',
     hint: 'change "name" in the configuration of this member, or stop the other one',
   }),
+  membersTooOld: defineError({
+    code: 'KN1123',
+    message: 'this release cannot run beside {members}, where Kornak is older than 0.12.0',
+    hint: 'update every member to 0.12.0 first, or stop all agents and then update all members to this release',
+  }),
+  agentUnreadable: defineError({
+    code: 'KN1124',
+    message: 'cannot find out which configuration process {pid} uses: {detail}',
+    hint: "give the pid of a running agent, and run this as root or as the agent's user",
+  }),
   slotNameInUse: defineError({
     code: 'KN1113',
     message: '{name} would use the same replication slot as member {other}: {slot}',

@@ -1,6 +1,6 @@
 import type { Self } from '../../core/model/observation.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../core/settings/dynamic-config.ts';
-import { contractVersion } from '../member-version.ts';
+import { contractVersion, ownVersion } from '../member-version.ts';
 import type { LiveConfig, Outcome } from './live-config.ts';
 import type { SettingsGate } from './settings-gate.ts';
 import { viewOf } from './view-of.ts';
@@ -12,12 +12,15 @@ export function selfOf(
   found: Pick<Self, 'initialConfig' | 'unmanagedPid' | 'isFromPatroni'>,
   features: { readonly failure: string | undefined },
 ): Self {
+  // Read once, because an update replaces the package's files while this agent still runs.
+  const release = ownVersion();
   return viewOf(
     () => [live.outcome, gate.published, features.failure, live.loginFingerprint],
     () => ({
       ...configured(live.outcome),
       ...gate.published,
       ...found,
+      release,
       featureHostFailure: features.failure,
       loginFingerprint: live.loginFingerprint,
     }),

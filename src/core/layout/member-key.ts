@@ -119,6 +119,7 @@ function kornakFields(capabilities: KornakCapabilities | undefined): Readonly<Re
   const { protocol, can, unfit, walFreeMiB, unfenced, synchronousCommit, healing, catalogXmins } = capabilities;
   return {
     protocol,
+    release: capabilities.release,
     can,
     unfit,
     concerns: capabilities.concerns,
@@ -164,6 +165,11 @@ function boundFrom(value: unknown): Pick<KornakCapabilities, 'bound'> {
   return value === true ? { bound: true } : {};
 }
 
+function releaseFrom(record: JsonRecord): Pick<KornakCapabilities, 'release'> {
+  const release = textField(record, 'release');
+  return release === undefined ? {} : { release };
+}
+
 function featureHostFrom(record: JsonRecord): Pick<KornakCapabilities, 'featureHostFailure'> {
   const featureHostFailure = textField(record, 'feature_host_failure');
   return featureHostFailure === undefined ? {} : { featureHostFailure };
@@ -194,6 +200,7 @@ function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
   return {
     protocol,
     can: can.filter((what) => typeof what === 'string'),
+    ...releaseFrom(value),
     ...(unfit === undefined ? {} : { unfit }),
     ...(walFreeMiB === undefined ? {} : { walFreeMiB }),
     ...(walRoomMiB === undefined ? {} : { walRoomMiB }),

@@ -36,6 +36,8 @@ export type Tags = Readonly<Record<string, TagValue>>;
 /** Kornak's additions to Patroni's member data. A member lacks any capability that `can` does not list. */
 export interface KornakCapabilities {
   readonly protocol: number;
+  /** The agent's version, such as `1.2.3`. The previous release does not publish it. */
+  readonly release?: string;
   readonly can: readonly string[];
   /** Why this member is unfit to be primary; absent if no problem is known. */
   readonly unfit?: UnfitKind;

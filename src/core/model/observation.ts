@@ -22,6 +22,8 @@ export interface Self {
   /** The URL of a connection pooler in front of PostgreSQL. */
   readonly proxyUrl?: string | undefined;
   readonly version: string;
+  /** Kornak's own version. `version` is that of the Patroni with which it is compatible. */
+  readonly release?: string | undefined;
   readonly tags: Tags;
   /** The local file has a `bootstrap` section, so this member may initialize a cluster by itself. */
   readonly mayBootstrap: boolean;

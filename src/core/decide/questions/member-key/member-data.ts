@@ -139,9 +139,10 @@ function freeSpaceOf(ctx: Context): Pick<KornakCapabilities, 'walFreeMiB' | 'wal
 function kornakOf(ctx: Context): KornakCapabilities {
   const unfit = unfitOf(ctx);
   const unfenced = unfencedCount(ctx);
-  const { loginFingerprint } = ctx.obs.self;
+  const { loginFingerprint, release } = ctx.obs.self;
   return {
     protocol: CAPABILITIES.protocol,
+    ...(release === undefined ? {} : { release }),
     can: loginFingerprint === undefined ? CAPABILITIES.can : [...CAPABILITIES.can, loginFingerprint],
     ...(unfit === undefined ? {} : { unfit: unfit.kind }),
     ...freeSpaceOf(ctx),
