@@ -105,8 +105,8 @@ export class EtcdLeaderMover {
   }
 
   /**
-   * A cut-off standby of 0.3.0 or earlier replaces a leader that has not renewed within 600 ms of the transfer, so the lease is renewed
-   * more often meanwhile. These renewals do not move the guard's deadline.
+   * A cut-off standby judges the leader by the age of its lease, and a transfer can delay a renewal, so the lease is renewed more
+   * often meanwhile (docs/adr/0020). These renewals do not move the guard's deadline.
    */
   async #transfer({ from, to, roles }: Move): Promise<void> {
     const { etcd, store, clock, log } = this.#parts;

@@ -1,6 +1,6 @@
 // Declares the routes that the agent has beyond Patroni's. The handlers, `callAgent` and the OpenAPI document share the declaration.
 // The agent and `kornakctl list` import only the types, so that they start without building the schemas.
-// A response schema must accept what every released version sends, so a field that is added later is optional.
+// A response schema must accept what the previous release sends, so a field that is added later is optional.
 import { z } from 'zod';
 import { LOGIN_CAUSES, LOGIN_PURPOSES } from '../core/model/fitness.ts';
 import type { ApiRequest, HandlerContext } from './endpoint.ts';

@@ -25,8 +25,6 @@ export interface ClusterReading {
   readonly featureKeys?: (feature: string) => readonly StoredKey[];
   /** The running and recent operations, newest first. */
   readonly operations?: () => readonly OperationRecord[];
-  /** The progress of a rolling restart that Kornak 0.2 or older has not finished. */
-  readonly rolling?: StoredKey | undefined;
 }
 
 /** A client's access to etcd. Each read is one linearizable range request. */
@@ -41,8 +39,6 @@ export interface Dcs {
   writeFailover(cluster: string, request: FailoverRequest | undefined, revision: number): Promise<void>;
   /** Conditional like writeConfig. */
   writeSlotRecord(cluster: string, record: SlotRecord, revision: number): Promise<void>;
-  /** Conditional like writeConfig. */
-  deleteRolling(cluster: string, revision: number): Promise<void>;
   /** Lets the leader in `seen` acknowledge commits alone, if its term and /sync are unchanged. Throws like writeConfig. */
   permitAlone(cluster: string, leader: LeaderKey, seen: ClusterView): Promise<void>;
   /** Advances a switchover between clusters. Throws like writeConfig. */

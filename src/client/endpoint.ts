@@ -1,5 +1,5 @@
 // Declares where a feature's route is and what it answers. Its handler, its callers and the OpenAPI document share the declaration.
-// A response schema must accept what every released version sends, so a field that is added later is optional.
+// A response schema must accept what the previous release sends, so a field that is added later is optional.
 import { z } from 'zod';
 import type { FeatureName } from '../config/features/index.ts';
 import type { FeatureRequest } from '../core/model/feature-messages.ts';

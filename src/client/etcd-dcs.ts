@@ -60,11 +60,6 @@ export function etcdDcs(store: Pick<EtcdStore, keyof Store>, namespace: string, 
       if (outcome.kind !== 'done')
         throw writeRefusal(outcome, 'accept the gap', REPLICATION_ERRORS.slotRecordConflict());
     },
-    async deleteRolling(cluster, revision) {
-      const outcome = await write(keysFor(namespace, cluster).rolling, undefined, revision);
-      if (outcome.kind !== 'done')
-        throw writeRefusal(outcome, 'take over the rolling restart', CTL_ERRORS.rollingConflict());
-    },
     permitAlone(cluster, leader, { sync }) {
       const txn = operatorPermission(keysFor(namespace, cluster), leader, sync.revision);
       return commit(store, txn, 'write the permission', ALONE_ERRORS.conflict());
@@ -144,7 +139,6 @@ function readingOf(stored: readonly StoredKey[], revision: number, keys: Keys): 
       return stored.flatMap((it) => (it.key.startsWith(root) ? [{ ...it, key: it.key.slice(root.length) }] : []));
     },
     operations: () => operationsOf(stored, keys),
-    rolling: stored.find(({ key }) => key === keys.rolling),
   };
 }
 

@@ -38,7 +38,7 @@ export async function callFeature<Body>(
   const target = `/kornak/${feature}${withParameters(path, params)}` as const;
   const reply = await callMember(member, { method, path: target, body, budgetMs }, client);
   if (reply.kind !== 'answered') throw failedRequest(member.name, reply);
-  // Patroni and Kornak 0.1 answer an unknown GET with their status, and other methods with 501.
+  // Patroni answers an unknown GET with its status, and other methods with 501.
   if (reply.feature === undefined && reply.status !== 401 && reply.status !== 403 && reply.status !== 429)
     throw new Refusal(HOST_ERRORS.unsupported({ name: member.name, feature }));
   if (reply.status >= 400) throw refusalOf(member.name, reply);

@@ -9,7 +9,7 @@ export interface GlobalOptions {
   /** With a cluster file: the node that runs the command. */
   readonly on?: string;
   readonly dcsUrl?: string;
-  /** The older name of `dcsUrl`. */
+  /** patronictl's other name for `dcsUrl`. */
   readonly dcs?: string;
   readonly insecure?: boolean;
   readonly strictExit?: boolean;

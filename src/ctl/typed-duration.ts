@@ -14,11 +14,11 @@ const AMOUNT = /(\d+(?:\.\d+)?|an? )\s*([a-z]+)(?:\s+and\s+|[\s,]*)/gy;
 
 /** Accepts what a setting does, including a plain number of seconds, and what `amountsMs` does. */
 export function parseTypedDuration(typed: string): number | undefined {
-  return durationMsFromText(typed.replace(/(?<=\d)m$/, 'min')) ?? amountsMs(typed);
+  return durationMsFromText(typed) ?? amountsMs(typed);
 }
 
 /** Amounts with units, such as `5m`, `1h30m` or `an hour and 5 minutes`. */
-export function amountsMs(typed: string, limitMs = 36_500 * DAY_MS): number | undefined {
+export function amountsMs(typed: string): number | undefined {
   const amounts = typed.trim().toLowerCase();
   const found = [...amounts.matchAll(AMOUNT)];
   const totalMs = found.reduce((sum, [, count = '', unit = '']) => {
@@ -26,5 +26,5 @@ export function amountsMs(typed: string, limitMs = 36_500 * DAY_MS): number | un
     return sum + (count.startsWith('a') ? 1 : Number(count)) * unitMs;
   }, 0);
   const isComplete = amounts !== '' && found.map(([all]) => all).join('') === amounts;
-  return isComplete && totalMs < limitMs ? Math.round(totalMs) : undefined;
+  return isComplete && totalMs < 36_500 * DAY_MS ? Math.round(totalMs) : undefined;
 }

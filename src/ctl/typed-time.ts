@@ -55,11 +55,8 @@ export function parseTypedTime(typed: string, now: Date, localZone: string): str
  */
 export function parseLooseTime(typed: string, now: Date, direction: 'past' | 'future'): string {
   const sign = direction === 'past' ? -1 : 1;
-  const text = withoutHour24(typed.trim()).replace(
-    /^(\d{4}-\d\d-\d\d|today|yesterday)\s*(Z|UTC|[+-][\d:]+)?$/i,
-    '$1 00:00$2',
-  );
-  const ms = direction === 'past' ? amountsMs(text.replace(/ ago$/, ''), Infinity) : amountsMs(text);
+  const text = typed.trim().replace(/^(\d{4}-\d\d-\d\d|today|yesterday)\s*(Z|UTC|[+-][\d:]+)?$/i, '$1 00:00$2');
+  const ms = amountsMs(text);
   if (ms !== undefined) return new Date(Math.max(0, now.getTime() + sign * ms)).toISOString();
   if (/^([01]?\d|2[0-3])(:[0-5]\d){1,2}$/.test(text)) {
     const [hours = 0, minutes = 0, seconds = 0] = text.split(':').map(Number);
@@ -71,14 +68,6 @@ export function parseLooseTime(typed: string, now: Date, direction: 'past' | 'fu
   // Date also has an offset for the hour in which the clocks change.
   const wall = parseTypedTime(text, now, 'UTC');
   return new Date(Date.parse(wall) + new Date(wall.slice(0, -1)).getTimezoneOffset() * MINUTE_MS).toISOString();
-}
-
-/** In ISO 8601, 24:00 is the start of the next day. */
-function withoutHour24(text: string): string {
-  return text.replace(/^(\d{4}-\d\d-\d\d)[T ]24:00(?::00(?:\.0+)?)?(?![\d:.])/i, (all, day: string) => {
-    const nextMs = Date.parse(day) + DAY_MS;
-    return Number.isNaN(nextMs) ? all : new Date(nextMs).toISOString().slice(0, 16);
-  });
 }
 
 /** Writes a parsed time with the offset that was typed, or else with the local one. */

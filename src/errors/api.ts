@@ -186,7 +186,7 @@ export const API_ERRORS = {
   candidateNotSynchronous: defineError({
     code: 'KN4307',
     message: 'candidate name does not match with sync_standby',
-    hint: 'choose a synchronous standby, or run "kornakctl switchover --candidate NAME", which accepts any healthy replica if the leader runs Kornak 0.6 or later; "kornakctl failover" also loses no commit as long as a Kornak leader stays healthy',
+    hint: 'choose a synchronous standby, or run "kornakctl switchover --candidate NAME", which accepts any healthy replica if the leader runs Kornak; "kornakctl failover" also loses no commit as long as a Kornak leader stays healthy',
     isPatroniText: true,
   }),
   noSuchCandidate: defineError({

@@ -43,11 +43,6 @@ export const OPERATION_ERRORS = {
     message: 'the {kind} operation failed: {detail}',
     hint: 'see the log or the output of the process that ran it, and report the error if its cause is not clear',
   }),
-  unrecordedRestore: defineError({
-    code: 'KN0058',
-    message: 'restore {id} has no operation record, so this command cannot end it',
-    hint: 'run "kornakctl restore --undo" or "kornakctl restore --resume"',
-  }),
   stillRunning: defineError({
     code: 'KN0059',
     message: 'cannot abandon {kind} {id}: it is still running',

@@ -25,7 +25,7 @@ export interface ReportedWork {
   readonly isAdvancing: boolean;
 }
 
-/** Patroni, and Kornak before 0.5.0, report none. */
+/** Patroni reports none. */
 export function workIn(document: JsonRecord): ReportedWork {
   const work = recordField(recordField(document, 'kornak'), 'work');
   return { text: textField(work, 'text'), isAdvancing: fieldOf(work, 'advancing') === true };

@@ -81,7 +81,7 @@ export function memberNamed(found: FoundMembers, name: string): Member {
   throw new Refusal(MONITOR_ERRORS.noSuchMember({ cluster: found.cluster, member: name, members: names }));
 }
 
-/** Patroni and Kornak 0.1 name the other members only in failsafe mode. */
+/** Patroni names the other members only in failsafe mode. */
 async function knownTo(apiUrl: string, cluster: string, { callApi }: Access, budgetMs: number): Promise<Known> {
   const get = async (path: string): Promise<JsonRecord> =>
     documentOf(await callApi({ method: 'GET', url: withPath(apiUrl, path) ?? '', budgetMs }));

@@ -1,5 +1,4 @@
-// A member's fitness in the `Trouble` column of `kornakctl list`. Setup of release 0.4 reads the column, so
-// these labels must not change.
+// A member's fitness in the `Trouble` column of `kornakctl list`.
 import type { MemberData } from '../../core/model/cluster.ts';
 import type { Concern, RefusedLogin } from '../../core/model/fitness.ts';
 

@@ -8,8 +8,6 @@ import { memberNames, tryRead } from '../read-cluster.ts';
 const SETTINGS_TEST_MS = 120_000;
 const PACE_MS = 500;
 const PROBE_MS = 2_000;
-/** Agents before 0.11.0 do not report the time in which PostgreSQL loads the tested settings. */
-const LOAD_MS = 2_000;
 
 interface TestedMembers {
   readonly view: ClusterView;
@@ -29,19 +27,17 @@ export async function awaitSettingsTests(
   const nowMs = (): number => observer.now().getTime();
   const [endMs, revision] = [nowMs() + SETTINGS_TEST_MS, start.view.config.revision];
   let { view, chosen: members } = start;
-  let loadedMs = -Infinity;
   for (;;) {
     const looks = await Promise.all(members.map((member) => look(member, view, revision, client)));
     members = looks.map(({ member }) => member);
-    if (looks.some(({ isBehind, isPresent }) => isBehind && isPresent)) loadedMs = nowMs() + LOAD_MS;
-    const testing = looks.filter(({ isBehind, isTesting }) => isBehind || isTesting);
-    const isWaiting = testing.some(({ isPresent }) => isPresent) || nowMs() < loadedMs;
+    const testing = looks.filter(({ isTesting }) => isTesting);
+    const isWaiting = testing.some(({ isPresent }) => isPresent);
     const untested = testing.map(({ member }) => member);
     if (!isWaiting || nowMs() >= endMs) {
       observer.progress(undefined);
       return { view, members, untested };
     }
-    if (untested.length > 0) observer.progress(`waiting for ${memberNames(untested)} to test the changed settings`);
+    observer.progress(`waiting for ${memberNames(untested)} to test the changed settings`);
     await observer.sleep(PACE_MS);
     const reading = await tryRead(cluster, client);
     if ('view' in reading) view = reading.view;
@@ -58,7 +54,6 @@ async function look(before: Member, view: ClusterView, revision: number, client:
   return {
     member: isPending ? { ...member, data: { ...member.data, pendingRestart: true as const } } : member,
     isPresent: current !== undefined,
-    isBehind: (settings?.revision ?? revision) < revision,
-    isTesting: status?.isTestingSettings === true,
+    isTesting: (settings?.revision ?? revision) < revision || status?.isTestingSettings === true,
   };
 }

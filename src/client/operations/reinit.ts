@@ -82,7 +82,7 @@ export function planReinit(view: ClusterView, request: ReinitRequest): ReinitPla
   return { ...request, members, hasLeader: view.leader !== undefined, warnings };
 }
 
-/** Throws Refusal if a member reports that it would refuse. Patroni and earlier releases cannot be asked. */
+/** Throws Refusal if a member reports that it would refuse. Patroni cannot be asked. */
 export async function checkReinit({ members, removesData = false }: ReinitPlan, client: Client): Promise<void> {
   const call = { body: { remove_data: removesData }, budgetMs: ASK_MS };
   for (const member of members.filter(({ data }) => data.kornak !== undefined)) {

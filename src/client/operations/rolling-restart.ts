@@ -1,6 +1,6 @@
 // Restarts all members one at a time. The operation's record holds each server's start time from when the run began. A server that
 // still has that start time needs a restart, so another process can resume the run at any point.
-import { recordFromJson, textField } from '../../core/layout/fields.ts';
+import { textField } from '../../core/layout/fields.ts';
 import { needsStandby } from '../../core/model/alone.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
@@ -167,19 +167,12 @@ export function runRollingRestart(
       observer.progress('waiting for the Patroni members to read the configuration');
       await observer.sleep(config.value?.loopWaitMs ?? 0);
     }
-    return roll(run, await earlierRun(run));
+    return roll(run, earlierRun(run));
   });
 }
 
-/** Kornak 0.2 keeps its progress in a key of its own. Deleting that key also stops such a run before its next step. */
-async function earlierRun({ plan, client: { dcs }, operation, observer }: Run): Promise<InitialState | undefined> {
-  const { rolling } = await dcs.read(plan.cluster);
-  const stored = rolling === undefined ? operation.previous?.data : recordFromJson(rolling.value);
-  const data = plan.resumes ? (stored ?? {}) : {};
-  if (rolling !== undefined) {
-    await operation.confirm({ data });
-    await dcs.deleteRolling(plan.cluster, rolling.modRevision);
-  }
+function earlierRun({ plan, operation, observer }: Run): InitialState | undefined {
+  const data = plan.resumes ? (operation.previous?.data ?? {}) : {};
   const { began, started } = data;
   const isRecent = observer.now().getTime() - Date.parse(textField(data, 'stepped') ?? '') < RESUMED_MS;
   return isRecent && typeof began === 'string' && isRecord(started)

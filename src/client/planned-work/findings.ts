@@ -1,5 +1,5 @@
 // Which conditions of the health catalog stop planned work. The members detect them, and the caller decides by this table, so it also
-// applies while they run an earlier release.
+// applies while they run the previous release.
 import { z } from 'zod';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
@@ -56,9 +56,9 @@ export const STOPPED_WORK: Readonly<Record<string, Caution | 'none'>> = {
   sequence_limit_imminent: 'none',
 };
 
-/** The fields of doctor's findings that the verdict reads. Kornak 0.3 names no condition. */
+/** The fields of doctor's findings that the verdict reads. */
 const FINDING = z.object({
-  condition: z.string().optional(),
+  condition: z.string(),
   severity: z.string(),
   member: z.string().nullable(),
   summary: z.string(),
@@ -91,7 +91,7 @@ export function isAtLeast(caution: Caution, least: Caution): boolean {
   return CAUTIONS.indexOf(caution) >= CAUTIONS.indexOf(least);
 }
 
-export function stops({ condition = '', severity }: Finding, caution: Caution): boolean {
+export function stops({ condition, severity }: Finding, caution: Caution): boolean {
   const least = STOPPED_WORK[condition] ?? (severity === 'critical' ? 'drill' : 'none');
   return least !== 'none' && isAtLeast(caution, least);
 }

@@ -18,7 +18,7 @@ export function promotable(facts: ClusterFacts): readonly AskedMember[] {
   );
 }
 
-/** Whether the member has damaged pages. An agent before 0.7.0 publishes no concern for them, so doctor's findings count too. */
+/** Whether the member has damaged pages. Doctor can find them before the member has published its concern. */
 export function hasDamage({ name, data }: AskedMember, facts: ClusterFacts): boolean {
   return isDamaged(data) || hasFinding(facts, 'checksum_failure', name);
 }

@@ -92,7 +92,6 @@ export class Operations {
   #change(id: string, change: (record: OperationRecord) => OperationRecord | undefined): Promise<void> {
     return this.#store.retry(PATIENCE_MS.change, async () => {
       const stored = await this.#find(id);
-      if (stored.revision === 0) throw new Refusal(OPERATION_ERRORS.unrecordedRestore({ id }));
       const record = change(currentRecord(stored));
       return record === undefined || this.#store.write([changeOf(stored, record)]);
     });

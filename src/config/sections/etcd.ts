@@ -108,7 +108,7 @@ function finish(values: Values, place: Place): EtcdConfig {
   return { ...rest, endpoints: endpointsFromHosts(values, place) };
 }
 
-/** Patroni falls back to this key, and Kornak 0.1 ignored it. Either choice could split a cluster across two prefixes. */
+/** Patroni falls back to this key, but a cluster may have been created without it. A guess could split it across two prefixes. */
 function checkNamespace({ path, report }: Place): void {
   const inner = valueAt(report.document, [...path, 'namespace']);
   if (typeof inner !== 'string' || /^\/*service\/*$/.test(inner) || valueAt(report.document, ['namespace'])) return;

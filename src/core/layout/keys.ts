@@ -28,7 +28,6 @@ export interface Keys {
   /** The roots of two journals, see `journal.ts`. */
   readonly events: string;
   readonly audit: string;
-  readonly rolling: string;
   /** The root of the features' keys, which the HA loop ignores, and of their journal. */
   readonly features: string;
   readonly featureEvents: string;
@@ -73,7 +72,6 @@ export function keysBelow(prefix: string): Keys {
     alone: `${prefix}kornak/alone`,
     events: `${prefix}kornak/events`,
     audit: `${prefix}kornak/audit`,
-    rolling: `${prefix}kornak/rolling`,
     features: `${prefix}kornak/features`,
     featureEvents: `${prefix}kornak/features/events`,
     etcdLeaderMove: `${prefix}kornak/features/etcd-leader-move`,

@@ -31,7 +31,6 @@ export function decodeTerm(text: string): Decoded<TermRecord | undefined> {
   };
 }
 
-/** Older versions ignore the position and read the other fields. */
 export function encodeTerm({ name, timeline, from, priority, grantedTtlMs, requestedTtlMs, wal }: TermRecord): string {
   return compactJson({
     name,
@@ -98,7 +97,6 @@ function readinessIn(record: JsonRecord): Pick<Vote, 'readiness'> {
   return backlogBytes === undefined ? {} : { readiness: { backlogBytes, isStalled } };
 }
 
-/** Older versions ignore the readiness. */
 export function encodeVote(term: number, { timeline, lsn }: WalPosition, readiness?: Readiness): string {
   return compactJson({
     reign: term,

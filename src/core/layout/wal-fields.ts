@@ -1,4 +1,4 @@
-// The fields about WAL integrity in several keys. Versions before 0.4.0 ignore them.
+// The fields about WAL integrity in several keys.
 import type { WalPosition } from '../model/lsn.ts';
 import type { WalEvidence } from '../model/cluster.ts';
 import { WAL_STATES, type WalReport } from '../model/wal-report.ts';

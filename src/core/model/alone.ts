@@ -12,7 +12,7 @@ type StandbySettings = Pick<DynamicConfig, 'synchronousMode' | 'synchronousModeS
 type AloneView = Pick<ClusterView, 'alone' | 'term' | 'leader' | 'sync'>;
 
 /**
- * The stored permission, if no other member has led since it was written. Patroni and older releases do not delete it when they
+ * The stored permission, if no other member has led since it was written. Patroni and the previous release do not delete it when they
  * take over, but they write the leader key, the term record or /sync.
  */
 export function alonePermission(view: AloneView | undefined): AlonePermission | undefined {
@@ -33,7 +33,7 @@ export function holdsCommits(config: StandbySettings | undefined, view: AloneVie
   return needsStandby(config) && (config?.synchronousModeStrict === true || alonePermission(view) === undefined);
 }
 
-/** The same, seen from outside. Patroni and older releases ignore `kornak.require_standby`. */
+/** The same, seen from outside. Patroni and the previous release ignore `kornak.require_standby`. */
 export function leaderHoldsCommits(view: ClusterView | undefined): boolean {
   const config = view?.config.value;
   return holdsCommits(config, view) && (config?.synchronousModeStrict === true || leaderKnowsSetting(view));

@@ -177,7 +177,7 @@ export interface HistoryEntry {
   readonly newLeader?: string;
 }
 
-/** Positions that show whether WAL was lost. They are absent after a manual failover or a restore, and before version 0.4.0. */
+/** Positions that show whether WAL was lost. They may be absent, as after a manual failover or a restore. */
 export interface WalEvidence {
   /** The last position that the synchronous standbys had confirmed before this term. */
   readonly confirmed?: WalPosition | undefined;
@@ -192,12 +192,12 @@ export interface TermRecord {
   readonly name: string;
   /** The highest timeline number that any term has claimed. */
   readonly timeline: number;
-  /** The new leader's WAL position and priority at the election, which explain why it won. Absent in records of older versions. */
+  /** The new leader's WAL position and priority at the election, which explain why it won. */
   readonly from?: WalPosition;
   readonly priority?: number;
-  /** The lease as etcd granted it. A successor waits this long. Stored as `upgrade_ttl_ms`, where version 0.1.0 reads it too. */
+  /** The lease as etcd granted it. A successor waits this long. Stored as `upgrade_ttl_ms`. */
   readonly grantedTtlMs?: number | undefined;
-  /** The lease as the leader requested it. Absent in records of version 0.1.0. */
+  /** The lease as the leader requested it. */
   readonly requestedTtlMs?: number | undefined;
   readonly wal?: WalEvidence | undefined;
 }
@@ -225,7 +225,7 @@ export interface Vote {
   /** The last term that the member knew when it stopped its WAL receiver. The vote counts only against that term. */
   readonly term: number;
   readonly position: WalPosition;
-  /** At the time of the vote. Absent in votes of version 0.2.0 and earlier. */
+  /** At the time of the vote. */
   readonly readiness?: Readiness | undefined;
   /** The modification revision of the vote's key. */
   readonly revision: number;
@@ -256,7 +256,7 @@ export interface UnguardedMark {
   readonly name: string;
   /** The newest term when the marker was written. */
   readonly term: number;
-  /** The address of that PostgreSQL, which outlives the member key here. Absent in markers of earlier releases. */
+  /** The address of that PostgreSQL, which outlives the member key here. */
   readonly connUrl?: string;
   /** The modification revision of the marker's key. */
   readonly revision: number;

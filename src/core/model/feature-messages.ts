@@ -73,8 +73,8 @@ export interface StateMessage {
   readonly status: MemberStatus | undefined;
   /** Where the running server accepts local connections. */
   readonly server: { readonly host: string; readonly port: number };
-  /** The acknowledgement's `metrics` is empty. Agents before 0.8 always want them. */
-  readonly skipsMetrics?: boolean;
+  /** The acknowledgement's `metrics` is empty. */
+  readonly skipsMetrics: boolean;
 }
 
 export type AgentMessage =

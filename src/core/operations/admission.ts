@@ -45,8 +45,7 @@ export function admit(candidate: Candidate, others: readonly StoredOperation[], 
   if (blockers.length > 0) return { blockers, previous: undefined, changes: expiredHistory(others) };
   // An owner that has only lost contact with etcd finds its record closed, and stops.
   const closed = others.filter(
-    (other) =>
-      other === previous || (other.revision > 0 && other.record.state === 'running' && conflicts.includes(other)),
+    (other) => other === previous || (other.record.state === 'running' && conflicts.includes(other)),
   );
   const changes = closed.map((other) => changeOf(other, { ...currentRecord(other), recovery: undefined }));
   return {
@@ -61,9 +60,7 @@ function conflictsOf({ kind, parent }: Candidate, others: readonly StoredOperati
   const parents = new Map(others.map(({ record }) => [record.id, record.parent]));
   for (let id = parent; id !== undefined && !ancestors.has(id); id = parents.get(id)) ancestors.add(id);
   const excluded: readonly string[] = excludedBy(kind);
-  return others.filter(({ record, revision }) => {
-    // Restores settle among themselves who continues one that has no record.
-    if (revision === 0 && resumedBy(kind).includes(record.kind)) return false;
+  return others.filter(({ record }) => {
     if (record.is_queued === true || ancestors.has(record.id)) return false;
     return excluded.includes(record.kind) || record.excludes.includes(kind);
   });
@@ -83,8 +80,7 @@ function awaitedUpdates(
 function predecessorOf(kind: OperationKind, others: readonly StoredOperation[]): StoredOperation | undefined {
   const resumed = new Set(others.map(({ record }) => record.resumes));
   const related = others.filter(
-    ({ record, revision }) =>
-      revision > 0 && record.is_queued !== true && resumedBy(kind).includes(record.kind) && !resumed.has(record.id),
+    ({ record }) => record.is_queued !== true && resumedBy(kind).includes(record.kind) && !resumed.has(record.id),
   );
   const last = related.find(({ record }) => record.recovery !== undefined) ?? related[0];
   const state = last && currentRecord(last).state;
@@ -94,7 +90,7 @@ function predecessorOf(kind: OperationKind, others: readonly StoredOperation[]):
 /** By revision, because the clocks of the machines that wrote the records may differ. */
 function expiredHistory(others: readonly StoredOperation[]): readonly RecordChange[] {
   return others
-    .filter((other) => other.revision > 0 && other.isAnnounced !== true && !isUnfinished(currentRecord(other)))
+    .filter((other) => !isUnfinished(currentRecord(other)))
     .toSorted((a, b) => b.revision - a.revision)
     .slice(HISTORY_MAX - 1)
     .slice(-DELETIONS_MAX)

@@ -5,12 +5,9 @@ import type { StoredKey } from '../layout/decode-cluster.ts';
 import { countField, isList, recordFromJson, textField } from '../layout/fields.ts';
 import { type Keys, nameBelow } from '../layout/keys.ts';
 import { oneLine } from '../basics/one-line.ts';
-import { decodeRestore } from '../layout/restore-key.ts';
 import type { JsonRecord } from '../basics/json-record.ts';
-import type { RestoreRun } from '../model/restore.ts';
 import type { TaskProgress, TaskRecord } from '../model/task.ts';
 import type { Hold } from './holds.ts';
-import { excludedBy, resumedBy } from './kinds.ts';
 
 /** `member` is where it runs: a member's name, or the host name of kornakctl. */
 export interface OperationRecord extends TaskRecord {
@@ -39,11 +36,8 @@ export interface OperationRecord extends TaskRecord {
 
 export interface StoredOperation {
   readonly record: OperationRecord;
-  /** 0 for a restore that has no record. */
   readonly revision: number;
   readonly hasOwner: boolean;
-  /** `kornak/restore` still has its entry, which would count as a running restore of Kornak 0.2 without this record. */
-  readonly isAnnounced?: boolean;
 }
 
 export interface OperationKeys {
@@ -70,18 +64,13 @@ const REQUIRED_TEXTS = ['kind', 'member', 'state', 'started_at', 'requested_by']
 export function decodeOperations(stored: readonly StoredKey[], keys: Keys): readonly StoredOperation[] {
   const { records, owners } = operationKeys(keys);
   const owned = new Set(stored.map(({ key }) => nameBelow(owners, key)));
-  const run = decodeRestore(stored.find(({ key }) => key === keys.restore)?.value ?? '').value?.run;
   const found = stored.flatMap(({ key, value, modRevision }) => {
     const id = nameBelow(records, key);
     const record = id === undefined ? undefined : recordFromJson(value);
     if (record === undefined || !isValid(record) || record.id !== id) return [];
-    const isAnnounced = run !== undefined && record.data?.['run'] === run.id;
-    return [{ record, revision: modRevision, hasOwner: owned.has(id), isAnnounced }];
+    return [{ record, revision: modRevision, hasOwner: owned.has(id) }];
   });
-  return [
-    ...unrecordedRestore(run, stored, keys, found),
-    ...found.toSorted((a, b) => (a.record.id < b.record.id ? 1 : -1)),
-  ];
+  return found.toSorted((a, b) => (a.record.id < b.record.id ? 1 : -1));
 }
 
 function isValid(fields: JsonRecord): fields is JsonRecord & OperationRecord {
@@ -90,32 +79,6 @@ function isValid(fields: JsonRecord): fields is JsonRecord & OperationRecord {
     isList(fields['excludes']) &&
     REQUIRED_TEXTS.every((name) => textField(fields, name) !== undefined)
   );
-}
-
-/** Kornak 0.2 announces a restore only in `kornak/restore`. A recorded restore names its entry there in `data.run`. */
-function unrecordedRestore(
-  run: RestoreRun | undefined,
-  stored: readonly StoredKey[],
-  keys: Keys,
-  recorded: readonly StoredOperation[],
-): readonly StoredOperation[] {
-  if (run === undefined || run.kind !== undefined) return [];
-  const coversRun = ({ record, hasOwner, isAnnounced }: StoredOperation): boolean =>
-    resumedBy('restore').includes(record.kind) && (hasOwner || isAnnounced === true);
-  if (recorded.some(coversRun)) return [];
-  const record: OperationRecord = {
-    version: 1,
-    id: run.id,
-    kind: 'restore',
-    member: run.member,
-    state: 'running',
-    started_at: '',
-    requested_by: 'an unknown user',
-    excludes: excludedBy('restore'),
-    progress: { phase: run.phase },
-    recovery: run.phase === 'preparing' ? undefined : 'run "kornakctl restore --resume" or "kornakctl restore --undo"',
-  };
-  return [{ record, revision: 0, hasOwner: stored.some(({ key }) => key === keys.member(run.member)) }];
 }
 
 /** The record as readers see it: a running operation without an owner is interrupted. */

@@ -55,7 +55,7 @@ function leaseForEtcdOutagesMs(settings: LeaseSettings, conditions: LeaseConditi
 }
 
 /**
- * The length of a failsafe grant. Version 0.1.0 also used it for the lease. Members of every version assume this length for a term
+ * The length of a failsafe grant. Members also assume this length for a stored term
  * record that has none, and for grants that they cannot read back. It must therefore never increase.
  */
 export function shortLeaseMs({ leaderTtlMs, failsafeMode }: LeaseSettings): number {

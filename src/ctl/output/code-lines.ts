@@ -1,7 +1,7 @@
 import { oneLine } from '../../core/basics/one-line.ts';
 import type { Warning } from '../../errors/problem.ts';
 
-/** From a member's response or event. Patroni and older releases send neither field. */
+/** From a member's response or event. Patroni sends neither field. */
 export interface CodeAndHint {
   readonly code?: string | undefined;
   readonly hint?: string | undefined;

@@ -38,11 +38,6 @@ export const CLUSTER_ERRORS = {
     message: 'another client changed the failover key at the same time',
     hint: 'run "kornakctl list" to see the other request, then try again',
   }),
-  rollingConflict: defineError({
-    code: 'KN2108',
-    message: 'another kornakctl process has taken over the rolling restart',
-    hint: 'let the other process finish',
-  }),
   removeConflict: defineError({
     code: 'KN2109',
     message: 'the leader changed while waiting for confirmation; nothing was removed',

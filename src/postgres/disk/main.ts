@@ -67,8 +67,7 @@ Error.stackTraceLimit = 0;
 if (isMainThread) {
   nameProcess();
   serveConcurrently();
-  // An agent of an older version may start this program after a package upgrade. It has no serial channel.
-  if (process.env['SERIAL_CHANNEL'] !== undefined) startSerialThread();
+  startSerialThread();
 } else {
   await serveSerially();
 }

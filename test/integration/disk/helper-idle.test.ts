@@ -103,10 +103,10 @@ test('the size of the server log is reported, unless it is a link', async () => 
   expect((await helper.look(dir, dir)).logBytes).toBeUndefined();
 });
 
-test('the helper serves an agent without a serial channel, and exits with it although a call hangs', async () => {
+test('the helper exits with its agent although a call hangs', async () => {
   const { dir } = await started();
   execFileSync('mkfifo', [join(dir, 'postmaster.pid')]);
-  const child = spawn(process.execPath, [diskProgram]);
+  const child = spawn(process.execPath, [diskProgram], { stdio: ['pipe', 'pipe', 'pipe', 'pipe'] });
   onTestFinished(() => void child.kill('SIGKILL'));
   let output = '';
   child.stdout.on('data', (chunk) => (output += chunk));

@@ -5,7 +5,6 @@ import { keysFor } from '../../../src/core/layout/keys.ts';
 import { encodeMember } from '../../../src/core/layout/member-key.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import { events } from '../../../src/ctl/commands/events/events.ts';
-import { rollingRestart } from '../../../src/ctl/commands/restart/rolling-restart.ts';
 import { aSession, type FakeSession } from '../ctl/a-session.ts';
 import { released } from './released.ts';
 
@@ -19,7 +18,7 @@ const keyAt = (moment: Moment, name: string): StoredKey | undefined =>
   moments[moment].keys.find(({ key }) => key === name);
 const parsed = (stored: StoredKey | undefined): unknown => JSON.parse(stored?.value ?? '');
 
-/** A kornakctl session on the healthy cluster, plus the record of the rolling restart that it went through. */
+/** A kornakctl session on the healthy cluster. */
 function ctlSession(): FakeSession {
   const session = aSession({});
   const reading = {
@@ -27,7 +26,6 @@ function ctlSession(): FakeSession {
     config: undefined,
     events: () => journalEntries(KEYS.events, moments.afterFailover.keys),
     audit: () => journalEntries(KEYS.audit, moments.afterFailover.keys),
-    rolling: keyAt('switchover', KEYS.rolling),
   };
   return { ...session, dcs: { ...session.dcs, read: () => Promise.resolve(reading) } };
 }
@@ -90,13 +88,4 @@ test('kornakctl events shows every event and audit entry', async () => {
   const stored = [KEYS.events, KEYS.audit].flatMap((key) => parsed(keyAt('afterFailover', key)) as { text: string }[]);
   const shown = session.terminal.outLines.map((line) => (JSON.parse(line) as { text: string }).text);
   expect(shown.toSorted()).toEqual(stored.map(({ text }) => text).toSorted());
-});
-
-test('kornakctl resumes an interrupted rolling restart', async () => {
-  const session = ctlSession();
-  session.terminal.nowMs = Date.parse('2026-12-26T18:15:00Z');
-  const options = { cluster: 'demo', isPending: false, isForced: true, ignoresEarlierRun: false, timeout: '1' };
-  // No member answers here, so it stops after it has picked up the record.
-  await expect(rollingRestart(options, session)).rejects.toThrow();
-  expect(session.terminal.text).toContain('2026-12-26T18:11:44.785Z');
 });

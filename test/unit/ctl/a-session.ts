@@ -185,7 +185,6 @@ export function aSession(scenario: Scenario): FakeSession {
       },
       operations: () => rig.process('laptop').operations,
       writeSwitch: () => Promise.resolve(),
-      deleteRolling: () => Promise.resolve(),
       permitAlone: () => Promise.resolve(),
       remove(cluster) {
         removed.push(cluster);

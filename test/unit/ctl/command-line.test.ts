@@ -158,7 +158,7 @@ test('durations', () => {
   for (const text of ['5400', '5400s', '90m', '90min', '1.5h', '1h30m', '1 hour and 30 minutes', '5400000ms'])
     expect(parseTypedDuration(text), text).toBe(5_400_000);
   for (const text of ['', 'soon', '5 months', '1h30', 'm']) expect(parseTypedDuration(text), text).toBeUndefined();
-  expect(['.5m', '+1m', '010s'].map(parseTypedDuration)).toEqual([30_000, 60_000, 8_000]);
+  expect(parseTypedDuration('010s')).toBe(8_000);
   expect(['5m', '5min', '30', 'soon'].map(durationForApi)).toEqual(['300000ms', '5min', '30', 'soon']);
 });
 
@@ -169,10 +169,6 @@ test.each([
   ['17:30', 'past', '2026-05-09T17:30'],
   ['2026-05-01', 'past', '2026-05-01T00:00'],
   ['2026-05-01 03:00 UTC', 'past', '2026-05-01T03:00Z'],
-  ['2026-04-30 24:00', 'past', '2026-05-01T00:00'],
-  ['2026-05-31T24:00:00+02:00', 'future', '2026-05-31T22:00Z'],
-  ['99999d', 'past', '1970-01-01T00:00Z'],
-  ['99999d ago', 'past', '1970-01-01T00:00Z'],
   ['3:00', 'future', '2026-05-11T03:00'],
   ['tomorrow 03:00', 'future', '2026-05-11T03:00'],
   ['in 2 hours', 'future', '2026-05-10T14:00'],

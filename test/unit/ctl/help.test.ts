@@ -53,8 +53,8 @@ test('an empty list is not shown as a default', () => {
   expect(helpOf('backup create')).toContain('default: "full"');
 });
 
-test.each(['--member-url', '--url'])('recover asks the member that %s names', async (flag) => {
-  const { session } = await runCtl(['recover', 'batman', '--plan', flag, 'http://127.0.0.9:8008']);
+test('recover asks the member that --member-url names', async () => {
+  const { session } = await runCtl(['recover', 'batman', '--plan', '--member-url', 'http://127.0.0.9:8008']);
   expect(JSON.stringify(session.calls)).toContain('127.0.0.9:8008');
 });
 

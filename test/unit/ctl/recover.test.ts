@@ -86,7 +86,7 @@ describe('recover --plan', () => {
     });
   });
 
-  test('uses the --url addresses while etcd is unreachable', async () => {
+  test('uses the --member-url addresses while etcd is unreachable', async () => {
     const session = aSession({ api: () => answered(200, document('postgresql0', 67108960, ',"was_primary":true')) });
     const silent = {
       ...session,

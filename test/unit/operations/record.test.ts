@@ -109,26 +109,6 @@ describe('exclusion', () => {
     await expect(runOnce(pg2, { kind: 'backup' })).rejects.toMatchObject({ blocker: { id: 'x' } });
     await runOnce(pg2, { kind: 'verify' });
   });
-
-  test('a restore by Kornak 0.2 excludes expiry, but not its own continuation', async () => {
-    rig.store.write(rig.keys.restore, '{"version":1,"run":{"id":"r1","member":"pg3","phase":"preparing"}}');
-    rig.store.write(rig.keys.member('pg3'), '{}');
-    await expect(runOnce(pg1, { kind: 'expire' })).rejects.toMatchObject({ blocker: { id: 'r1' } });
-    await runOnce(pg1, { kind: 'restore', resumes: true });
-    rig.store.erase(rig.keys.member('pg3'));
-    await runOnce(pg1, { kind: 'expire' });
-  });
-
-  test('a restore that died while preparing does not start to block when its record gets old', async () => {
-    await hold(pg1, { kind: 'restore', data: { run: 'r1' } });
-    rig.store.write(rig.keys.restore, '{"version":1,"run":{"id":"r1","member":"pg1","phase":"preparing"}}');
-    rig.store.write(rig.keys.member('pg1'), '{}');
-    await disconnect(pg1);
-    for (let count = 0; count < 2 * HISTORY_MAX; count += 1) await runOnce(pg2, { kind: 'expire' });
-    rig.store.erase(rig.keys.restore);
-    await runOnce(pg2, { kind: 'expire' });
-    expect(await pg2.operations.list()).toHaveLength(HISTORY_MAX);
-  });
 });
 
 describe('an owner without etcd', () => {

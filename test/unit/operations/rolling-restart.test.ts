@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import type { Dcs } from '../../../src/client/client.ts';
 import {
   planRollingRestart,
   reviewRollingRestart,
@@ -22,13 +21,13 @@ function aCluster(afterRestart: (cluster: MockCluster) => unknown = () => undefi
     await afterRestart(cluster);
     return 'restarted successfully';
   };
-  const roll = async (resumes = true, dcs: Dcs = session.dcs) => {
-    const plan = planRollingRestart('shop', (await dcs.read('shop')).view, {
+  const roll = async (resumes = true) => {
+    const plan = planRollingRestart('shop', (await session.dcs.read('shop')).view, {
       isPending: false,
       resumes,
       withinMs: 10_000,
     });
-    return runRollingRestart(plan, { ...session, dcs }, { observer: session.terminal });
+    return runRollingRestart(plan, session, { observer: session.terminal });
   };
   return { cluster, session, roll, restarts: () => Object.values(cluster.members).map((it) => it.restarts) };
 }
@@ -70,27 +69,6 @@ test.each([
   session.terminal.nowMs += laterMs;
   await roll(resumes);
   expect(restarts()).toEqual(expected);
-});
-
-test('a run that Kornak 0.2 began is resumed, and its key is deleted', async () => {
-  const { roll, restarts, session } = aCluster();
-  const [now, old] = [session.terminal.now().toISOString(), new Date(0).toISOString()];
-  const value = JSON.stringify({
-    began: now,
-    stepped: now,
-    turn: 'pg3',
-    started: { pg1: old, pg2: old, pg3: 'earlier' },
-  });
-  const deleted: number[] = [];
-  await roll(true, {
-    ...session.dcs,
-    read: async (name) => ({
-      ...(await session.dcs.read(name)),
-      rolling: { key: '', value, modRevision: 7, leaseId: undefined },
-    }),
-    deleteRolling: (_, revision) => Promise.resolve(void deleted.push(revision)),
-  });
-  expect([restarts(), deleted]).toEqual([[1, 1, 0], [7]]);
 });
 
 function reporting(cluster: MockCluster, condition: string, member: string, lasts = () => true): void {

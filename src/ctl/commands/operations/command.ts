@@ -67,27 +67,11 @@ const undo = subcommand('undo <id> [arguments...]', {
   (await import('./run-step.ts')).runStep({ ...input, extra, step: 'undo' }, program, session),
 );
 
-const holdSetup = subcommand('hold-setup <caller> [detail]', {
-  summary: 'Keep the operation record of a running setup command',
-  examples: [],
-  placement: { instead: 'only "kornakctl setup" runs this command' },
-  isHidden: true,
-}).run(async ({ caller, detail }, session) => {
-  const [{ holdRecord }, { namedCluster }] = await Promise.all([
-    import('../../../client/record/remote-owner.ts'),
-    import('../../../client/read-cluster.ts'),
-  ]);
-  const records = session.dcs.operations(namedCluster(undefined, session));
-  const request = { kind: 'setup', detail, requestedBy: caller, withoutEtcd: 'continue' } as const;
-  await holdRecord(records, request, { input: process.stdin, output: process.stdout });
-  return 0;
-});
-
 export const operationsCommand = commandGroup('operations', {
   group: 'Everyday commands',
   summary: 'Follow, cancel, resume or undo a long operation',
   page: 'docs/operate/operations.md',
-  subcommands: [list, show, follow, cancel, resume, undo, holdSetup],
+  subcommands: [list, show, follow, cancel, resume, undo],
   // `list` takes one argument, so a word that has a second one after it is no cluster's name.
   configure: (operations) =>
     operations.hook('preSubcommand', ({ args: [word = '', next] }) => {

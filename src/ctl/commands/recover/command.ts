@@ -12,9 +12,8 @@ export const recoverCommand = command('recover [cluster]', {
   options: {
     '--plan': 'print the plan without changing anything (required)',
     '--member-url <url>': { ...repeated('the REST API of a member that has no key in etcd'), parse: collectUrls },
-    '--url <url>': { ...repeated('the older name of --member-url'), isHidden: true },
     ...JSON_OBJECT,
   },
-}).run(async ({ cluster, plan: isPlan = false, json: isJson = false, memberUrl, url }, session) =>
-  (await import('./recover.ts')).recover({ cluster, isPlan, isJson, urls: [...memberUrl, ...url] }, session),
+}).run(async ({ cluster, plan: isPlan = false, json: isJson = false, memberUrl }, session) =>
+  (await import('./recover.ts')).recover({ cluster, isPlan, isJson, urls: memberUrl }, session),
 );

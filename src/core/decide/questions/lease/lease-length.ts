@@ -19,7 +19,7 @@ export function adoptedLeaseMs({ view, leader, config }: Context): number {
   return record?.grantedTtlMs ?? shortLeaseMs(config);
 }
 
-/** The longest that the last leader's lease can have been. Version 0.1.0 records no length, and etcd may have granted it more than it asked for. */
+/** The longest that the last leader's lease can have been. A stored term may have no length, and etcd may have granted it more than it asked for. */
 export function lastLeaseMs({ config, obs }: Context, { term }: ClusterView): number {
   return Math.max(shortLeaseMs(config), term.value?.grantedTtlMs ?? obs.etcdMinimumLeaseMs ?? 0);
 }

@@ -21,7 +21,7 @@ export function reportsStreamOrReceiver({ replicationState, kornak }: MemberData
   return replicationState === 'streaming' || kornak?.receivesWal === true;
 }
 
-/** An older agent that its standby rejects publishes no timeline, and nothing about the stream. */
+/** An agent that its standby rejects publishes no timeline, and nothing about a stream that it cannot see. */
 export function mayBeStreaming(data: MemberData): boolean {
   return (
     data.kornak?.receivesWal ??
