@@ -28,7 +28,6 @@ export const PAGE_DAMAGE_SCENARIOS = [
   'next-standby',
   'failover',
   'switchover',
-  'older-rival',
   'full-disk',
   'crash',
   'last-resort',

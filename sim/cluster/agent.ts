@@ -20,7 +20,6 @@ import { type Keys, keysBelow } from '../../src/core/layout/keys.ts';
 import { awaitLeaderOfUpstream } from '../../src/runtime/cluster/await-leader.ts';
 import { createRuntime, type Runtime } from '../../src/runtime/runtime.ts';
 import { GuardLine } from '../guard.ts';
-import { decideWithoutDamage } from './older-agent.ts';
 import type { Decide, Mutant } from '../mutant/mutant.ts';
 import { keyOfRenewal } from '../mutant/renewal-txn.ts';
 import { SimPostgres } from '../database/adapter.ts';
@@ -192,7 +191,7 @@ export class Agent implements MemberAgent {
   private watched(decision: Decide): Decide {
     const { rules, trace } = this.cluster;
     return (observation, memory) => {
-      const made = (this.member.ignoresDamage === true ? decideWithoutDamage : decision)(observation, memory);
+      const made = decision(observation, memory);
       rules.set(made.rule, (rules.get(made.rule) ?? 0) + 1);
       if (made.rule !== this.lastRule || this.situation === undefined || differs(this.situation, made.situation))
         this.noteSituation(made);

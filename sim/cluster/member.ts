@@ -49,8 +49,6 @@ export interface SimMember {
   wrongPrefix?: string | undefined;
   /** Its file requires a watchdog, and the device is missing. */
   lacksWatchdog?: boolean;
-  /** Its agent ranks members as version 0.6.0 does. */
-  ignoresDamage?: boolean;
 }
 
 export function tagsOf({ tags, upstream }: SimMember): Tags {

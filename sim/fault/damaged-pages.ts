@@ -14,8 +14,6 @@ const RANDOM_MS = 8_000;
 const SETTLE_MS = 15_000;
 const WATCH_MS = 30_000;
 const SAMPLE_MS = 10;
-/** Less than the turn that a better candidate gets. */
-const VACANT_MS_MAX = 1_800;
 
 /** The roles before the damage. */
 interface Roles {
@@ -29,7 +27,6 @@ interface Roles {
 interface Scenario {
   readonly options?: Partial<Options>;
   readonly damaged: readonly Exclude<keyof Roles, 'cluster'>[];
-  readonly isOtherOlder?: boolean;
   readonly expected: string;
   /** Causes a choice, and returns the check of its result. */
   readonly begin: (roles: Roles) => () => boolean;
@@ -93,19 +90,6 @@ const SCENARIOS: Readonly<Record<Exclude<PageDamage, 'random'>, Scenario>> = {
       return () => cluster.leader() === other;
     },
   },
-  'older-rival': {
-    options: ASYNCHRONOUS,
-    damaged: ['favorite'],
-    isOtherOlder: true,
-    expected: 'a damaged member and an older agent do not wait for each other',
-    begin({ cluster, leader }) {
-      let vacantMs = 0;
-      const isVacant = (): boolean => !cluster.store.state.keys.has(cluster.keys.leader);
-      const wasSlow = watch(cluster, () => isVacant() && (vacantMs += SAMPLE_MS) > VACANT_MS_MAX);
-      cluster.crash(leader);
-      return () => !wasSlow();
-    },
-  },
   'full-disk': {
     options: ASYNCHRONOUS,
     damaged: ['favorite'],
@@ -166,14 +150,13 @@ function damage(cluster: Cluster, { name, host }: SimMember, forMs: number): voi
   cluster.agenda.after(forMs, () => (files.pageDamage = undefined));
 }
 
-function check(cluster: Cluster, { damaged, isOtherOlder = false, expected, begin }: Scenario): void {
+function check(cluster: Cluster, { damaged, expected, begin }: Scenario): void {
   const { agenda, checker } = cluster;
   const leader = cluster.leader();
   const [favorite, other] = cluster.members.filter((member) => member !== leader);
   if (leader === undefined || favorite === undefined || other === undefined) return;
   const roles = { cluster, leader, favorite, other };
   favorite.tags = { failover_priority: 9, sync_priority: 9, clonefrom: true };
-  other.ignoresDamage = isOtherOlder;
   for (const role of damaged) damage(cluster, roles[role], SETTLE_MS + WATCH_MS + POLL_MS);
   agenda.after(SETTLE_MS, () => {
     const holds = begin(roles);

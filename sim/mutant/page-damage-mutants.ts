@@ -1,8 +1,8 @@
-import { DAMAGE_CAPABILITY, isDamaged } from '../../src/core/model/fitness.ts';
+import { isDamaged } from '../../src/core/model/fitness.ts';
 import { comparePositions } from '../../src/core/model/lsn.ts';
 import { known } from '../../src/core/model/seen.ts';
-import { type KeyChange, withChangedKeys } from '../cluster/older-agent.ts';
 import { withOnlyPageDamage } from '../fault/damaged-pages.ts';
+import { type KeyChange, withChangedKeys } from './changed-keys.ts';
 import type { Mutant } from './mutant.ts';
 import { contested, ofStandbys } from './vote-mutants.ts';
 
@@ -42,12 +42,6 @@ export const PAGE_DAMAGE_MUTANTS: readonly Mutant[] = [
     without: 'using a damaged member if there is no other',
     options: (options) => withOnlyPageDamage(options, 'last-resort'),
     decide: seenAs((kornak) => (isDamaged({ kornak }) ? { unfit: 'failing' } : {})),
-  },
-  {
-    name: 'damage-capability-assumed',
-    without: 'the check that every tied member ranks by damage',
-    options: (options) => withOnlyPageDamage(options, 'older-rival'),
-    decide: seenAs(({ can }) => (can.includes(DAMAGE_CAPABILITY) ? {} : { can: [...can, DAMAGE_CAPABILITY] })),
   },
   {
     name: 'damage-before-wal',

@@ -1,31 +1,30 @@
 import type { ServerHealth } from '../../src/core/model/health.ts';
 import type { StandbyStatus } from '../../src/core/model/local-postgres.ts';
+import type { Memory } from '../../src/core/model/memory.ts';
 import type { Observation } from '../../src/core/model/observation.ts';
 import { known } from '../../src/core/model/seen.ts';
-import { SUCCESSOR_CHECK_CAPABILITY } from '../../src/core/model/successor-check.ts';
 import { withLostStandby, withOnlySharedFault } from '../fault/shared-faults.ts';
 import type { SharedFault } from '../options.ts';
+import { withChangedKeys } from './changed-keys.ts';
 import type { Mutant } from './mutant.ts';
 
-function mutant(name: string, without: string, fault: SharedFault, alter: (seen: Observation) => Observation): Mutant {
+function mutant(
+  name: string,
+  without: string,
+  fault: SharedFault,
+  alter: (seen: Observation, memory: Memory) => Observation,
+): Mutant {
   return {
     name,
     without,
     options: (options) => withOnlySharedFault(options, fault),
-    decide: (decide) => (observation, memory) => decide(alter(observation), memory),
+    decide: (decide) => (observation, memory) => decide(alter(observation, memory), memory),
   };
 }
 
-/** The leader takes every member for one that is too old to answer a check. */
-function withoutChecks(observation: Observation): Observation {
-  const { cluster } = observation;
-  if (cluster.kind !== 'seen') return observation;
-  const members = cluster.value.members.map((member) => {
-    const { kornak } = member.data;
-    const can = kornak?.can.filter((each) => each !== SUCCESSOR_CHECK_CAPABILITY) ?? [];
-    return kornak === undefined ? member : { ...member, data: { ...member.data, kornak: { ...kornak, can } } };
-  });
-  return { ...observation, cluster: { ...cluster, value: { ...cluster.value, members } } };
+/** The leader takes its check for passed by every member. */
+function withoutChecks(observation: Observation, { askedCheck }: Memory): Observation {
+  return askedCheck === undefined ? observation : withChangedKeys(observation, () => ({ passedCheck: askedCheck.id }));
 }
 
 function withoutVoters(observation: Observation): Observation {

@@ -64,7 +64,6 @@ export class FitnessChecks {
         ...this.reloads.concerns,
         ...this.#update.consider(observed.postmaster?.pid),
       ]),
-      subscription: this.#compatibility.findings?.subscription,
       refusedLogins: this.logins.refused,
     };
   }

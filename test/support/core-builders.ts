@@ -30,7 +30,7 @@ export function memberData(data: Partial<MemberData> = {}): MemberData {
     role: 'replica',
     version: '4.1.4',
     timeline: 1,
-    kornak: { protocol: 1, can: ['pledge', 'guard'] },
+    kornak: { protocol: 1, can: [] },
     ...data,
   };
 }

@@ -2,14 +2,7 @@
 import { loginProblem } from '../../api/switchover/login-repair.ts';
 import { fitnessIn } from '../../core/layout/fitness-fields.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
-import {
-  isLastResort,
-  reportsFitness,
-  streamRefusal,
-  whyDamaged,
-  whyMismatched,
-  needsReindex,
-} from '../../core/model/fitness.ts';
+import { isLastResort, streamRefusal, whyDamaged, whyMismatched, needsReindex } from '../../core/model/fitness.ts';
 import type { Warning } from '../../errors/problem.ts';
 import { REPLICATION_ERRORS } from '../../errors/replication.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -22,7 +15,7 @@ const LOGINS_MS = 3_000;
 export async function withLoginsTried(view: ClusterView, client: Pick<Client, 'callApi'>): Promise<ClusterView> {
   const tried = async (member: Member): Promise<Member> => {
     const { data } = member;
-    if (data.kornak === undefined || !reportsFitness(data)) return member;
+    if (data.kornak === undefined) return member;
     const { body } = await callAgent(client, member, 'GET /kornak/logins', { budgetMs: LOGINS_MS });
     if (body === undefined) return member;
     const { refusedLogins = [] } = fitnessIn(body);

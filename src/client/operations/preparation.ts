@@ -4,7 +4,6 @@ import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { isDamaged } from '../../core/model/fitness.ts';
 import { durationText } from '../../core/model/units.ts';
-import { PREPARATION_CAPABILITY } from '../../core/operations/leader-change.ts';
 import { CACHE_ERRORS } from '../../errors/features/cache.ts';
 import type { Warning } from '../../errors/problem.ts';
 import { allEnded } from '../../system/all-ended.ts';
@@ -95,7 +94,7 @@ export function collecting(shortfalls: Warning[], { onWarning }: PreparationOpti
 }
 
 function canPrepare({ data }: Member): boolean {
-  return data.kornak?.can.includes(PREPARATION_CAPABILITY) === true;
+  return data.kornak !== undefined;
 }
 
 /** `parent` is the operation of the setup command that runs this one. */

@@ -7,7 +7,6 @@ import { isNeverLeader } from '../../core/model/tags.ts';
 import { sizeText } from '../../core/model/units.ts';
 import { holdFor } from '../../core/operations/holds.ts';
 import {
-  ASYNC_CANDIDATE_CAPABILITY,
   droppedProblem,
   LEADER_CHANGE_MS,
   type LeaderAction,
@@ -136,7 +135,7 @@ export function planLeaderChange(
 
 /** Sets `allowsAsync` even for a synchronous candidate, which may no longer be one when the switchover runs. */
 function asyncPermission({ action, view, allowsAsync }: LeaderChange): Pick<FailoverRequest, 'allowsAsync'> {
-  const isUnderstood = leaderMember(view)?.data.kornak?.can.includes(ASYNC_CANDIDATE_CAPABILITY) === true;
+  const isUnderstood = leaderMember(view)?.data.kornak !== undefined;
   return action === 'switchover' && allowsAsync === true && isUnderstood ? { allowsAsync } : {};
 }
 

@@ -5,7 +5,7 @@ import { upstreamOf } from '../topology/upstream.ts';
 import { leaderMember } from '../layout/decode-cluster.ts';
 import { slotNameOf } from '../basics/slot-name.ts';
 import { holdingSetting, needsStandby } from '../model/alone.ts';
-import { type ClusterSwitch, SWITCH_CAPABILITY, switchOf } from '../model/cluster-switch.ts';
+import { type ClusterSwitch, switchOf } from '../model/cluster-switch.ts';
 import type { ClusterView } from '../model/cluster.ts';
 import { isRecord, type JsonRecord } from '../basics/json-record.ts';
 import { unfinishedRestore } from '../model/restore.ts';
@@ -39,9 +39,9 @@ export function leaderReport({ view: { leader }, reports }: Side): SwitchReport 
   return report?.term === leader?.term ? report : undefined;
 }
 
-/** A member that ignores the record, and obeys only /config. */
+/** A Patroni member, which ignores the record, and obeys only /config. */
 export function unawareMember({ members }: ClusterView): string | undefined {
-  return members.find(({ data }) => data.kornak?.can.includes(SWITCH_CAPABILITY) !== true)?.name;
+  return members.find(({ data }) => data.kornak === undefined)?.name;
 }
 
 /** Why the cluster's agents cannot be relied on to enforce the record. */
@@ -52,7 +52,7 @@ export function whyUnprotected({ label, view }: Side): Obstacle | undefined {
   const [marked, unaware] = [view.unguarded[0]?.name, unawareMember(view)];
   if (marked !== undefined) return [`${marked} of ${label} may be running as an unguarded primary`, 'start its agent'];
   if (unaware === undefined) return undefined;
-  return [`${unaware} of ${label} runs Patroni or an older Kornak`, `upgrade ${unaware}, or stop it`];
+  return [`${unaware} of ${label} runs Patroni`, `migrate ${unaware} to Kornak, or stop it`];
 }
 
 function whyUnsettled(side: Side): Obstacle | undefined {
@@ -192,6 +192,6 @@ function absentMembers({ label, view: { members, status }, reports }: Side): rea
   const silent = members.map(({ name }) => name).filter((name) => !reports.has(name));
   return [
     ...silent.map((name) => `${name} of ${label} does not report a running PostgreSQL`),
-    ...gone.map((name) => `${name} of ${label} is down; if it has Patroni or an older Kornak, do not start it now`),
+    ...gone.map((name) => `${name} of ${label} is down; if it has Patroni, do not start it now`),
   ];
 }

@@ -4,14 +4,13 @@ import { isMigrating } from '../model/migration.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
 import { refusalDuringSwitch } from '../model/cluster-switch.ts';
 import { invalidValues, type Strictness } from './invalid-values.ts';
-import { keepingRefusals } from './kept-backups.ts';
 
 /** Finds errors in the settings that the core does not read. */
 export type RefuseConfig = (document: unknown) => readonly string[];
 
-/** The changes that an unfinished operation or update forbids. */
+/** The changes that an unfinished operation forbids. */
 export function operationRefusals(view: ClusterView, after: unknown): readonly string[] {
-  return [...resumeRefusals(view, after), ...roleRefusals(view, after), ...keepingRefusals(view, after)];
+  return [...resumeRefusals(view, after), ...roleRefusals(view, after)];
 }
 
 function roleRefusals(view: ClusterView, after: unknown): readonly string[] {

@@ -102,7 +102,7 @@ function unranked(name: string, input: RaceInput): Contender {
     isLocal: isSameSite(member?.data.site, view.status.currentSite),
     isVoter: containsName(syncSetOf(view), name),
     behindBytes,
-    canVote: isSelf || member?.data.kornak?.can.includes('pledge') === true,
+    canVote: isSelf || member?.data.kornak !== undefined,
     isPrimary: isRunningPrimary(peer),
     bars: barsOf(name, facts, { input, ...at, behindBytes, silence: silenceOf(answer) }),
     rank: undefined,

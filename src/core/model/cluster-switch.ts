@@ -13,9 +13,6 @@ import type { WalPosition } from './lsn.ts';
 export const SWITCH_PHASES = ['prepared', 'demoted', 'promoting', 'done', 'cancelled', 'abandoned'] as const;
 export type SwitchPhase = (typeof SWITCH_PHASES)[number];
 
-/** What a member announces if it obeys the record. */
-export const SWITCH_CAPABILITY = 'cluster-switch';
-
 export interface ClusterSwitch {
   readonly id: string;
   /** The role of the cluster that stores this copy. */

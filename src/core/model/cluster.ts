@@ -33,7 +33,7 @@ export type MemberState =
 export type TagValue = string | number | boolean | null | readonly TagValue[] | { readonly [key: string]: TagValue };
 export type Tags = Readonly<Record<string, TagValue>>;
 
-/** Kornak's additions to Patroni's member data. A member lacks any capability that `can` does not list. */
+/** Kornak's additions to Patroni's member data. `can` lists a member's capabilities, of which the previous release may lack some. */
 export interface KornakCapabilities {
   readonly protocol: number;
   /** The agent's version, such as `1.2.3`. The previous release does not publish it. */

@@ -1,9 +1,6 @@
 // What the HA loop must do for the collation gate. Subscriptions and scheduled jobs run in background workers, which pg_hba.conf does not
 // stop, and which only a restart turns off and on (docs/adr/0070-collation-changes.md).
 
-/** The member stops those workers while it rebuilds indexes. */
-export const STOPS_WORKERS_CAPABILITY = 'stops-workers';
-
 /** check: a promotion must wait for the adapter's check. The others need a restart, which the adapter gives the right settings. */
 export type GateStep = 'check' | 'stopWorkers' | 'startWorkers';
 

@@ -4,18 +4,13 @@ import type { Upstream } from './local-postgres.ts';
 import type { GateStep } from './collation-gate.ts';
 import type { SortLibraries } from './collations.ts';
 
-/** The member publishes its concerns, and ranks candidates by theirs. */
-export const FITNESS_CAPABILITY = 'fitness';
-/** The same for the concern `damage`, which 0.6.0 ignores. */
-export const DAMAGE_CAPABILITY = 'damage';
-
 /**
  * volume: a tablespace or the WAL directory is missing. sessions: the server fails every new session. Both make it unfit.
  * files: files were deleted or replaced under the running server. It is unfit too, and no source of a copy.
  * collation, library: the host does not match the data, so the member is chosen last.
  * damage: a query or a checksum pass has found damaged pages. It is chosen last too, also as the source of a copy.
  * reindex: the host sorts text differently from the one that wrote the indexes. See `needsReindex`.
- * updating: setup is replacing its packages. It only explains the `library` that comes with it, which 0.6.0 understands too.
+ * updating: setup is replacing its packages. It only explains the `library` that comes with it.
  * tablespace: one is slow or accepts no writes. restarted: the agent has just repaired failing sessions. Both only raise an alert.
  * machine: every new session fails for a lack of processes, memory or the like. It only raises an alert too.
  * reload: a mistake in a file makes PostgreSQL ignore every reload, so the member can neither vote nor be promoted.
@@ -84,8 +79,6 @@ export interface LocalFitness {
   readonly refusedLogins: readonly RefusedLogin[];
   /** On a primary, once it writes indexes with them. */
   readonly sortLibraries?: SortLibraries | undefined;
-  /** One that is enabled. It would write to a closed primary whose agent is older than 0.7.0. */
-  readonly subscription?: string | undefined;
   /** Another primary would save the cluster a rebuild that cannot begin, or that no operator has asked for. */
   readonly prefersHandover?: boolean;
   readonly gate?: GateStep | undefined;
@@ -93,9 +86,7 @@ export interface LocalFitness {
 
 /** The part of a member's key that the answer is based on. */
 export interface FitnessReport {
-  readonly kornak?:
-    | { readonly can?: readonly string[]; readonly unfit?: UnfitKind; readonly concerns?: readonly Concern[] }
-    | undefined;
+  readonly kornak?: { readonly unfit?: UnfitKind; readonly concerns?: readonly Concern[] } | undefined;
 }
 
 /** Undefined if the member reports no concern of these kinds. */
@@ -177,20 +168,17 @@ export function isWorseThan(member: FitnessReport | undefined, leader: FitnessRe
   return DRAWBACKS.some((has) => has(member) && !has(leader));
 }
 
-export function reportsFitness(member: FitnessReport | undefined): boolean {
-  return member?.kornak?.can?.includes(FITNESS_CAPABILITY) === true;
-}
-
-/** What loses a tie in an election. A field is undefined if the member's agent does not rank by it. */
+/** What loses a tie in an election. A field is undefined for Patroni, which does not rank by it. */
 export interface FitnessRank {
   readonly isDamaged?: boolean | undefined;
   readonly isMismatched?: boolean | undefined;
 }
 
 export function fitnessRank(member: FitnessReport | undefined): FitnessRank {
+  const isRanked = member?.kornak !== undefined;
   return {
-    isDamaged: member?.kornak?.can?.includes(DAMAGE_CAPABILITY) === true ? isDamaged(member) : undefined,
-    isMismatched: reportsFitness(member) ? isMismatched(member) : undefined,
+    isDamaged: isRanked ? isDamaged(member) : undefined,
+    isMismatched: isRanked ? isMismatched(member) : undefined,
   };
 }
 

@@ -21,9 +21,6 @@ export function isTableSyncSlot(name: string): boolean {
   return /^pg_\d+_sync_\d+_\d+$/.test(name);
 }
 
-/** The capability of an agent that publishes a `SlotReport`, and maintains `kornak/slots` as the leader. */
-export const REPORTS_SLOTS = 'slots';
-
 /** What a member publishes about its logical slots. Empty lists are left out. */
 export interface SlotReport {
   /** On a primary: the slots that replicas should have a copy of, and the others. */

@@ -1,6 +1,5 @@
 // Which logical slots a change of primary would lose, judging by what the members publish.
 import type { ClusterView, Member } from './cluster.ts';
-import { REPORTS_SLOTS } from './logical-slot.ts';
 import { isNeverLeader } from './tags.ts';
 
 export interface SlotRisk {
@@ -66,10 +65,9 @@ function notReady(view: ClusterView, slot: string, successors: readonly Member[]
 
 type CopyState = 'ready' | 'unproven' | 'missing' | 'unknown';
 
-/** Patroni and older agents copy permanent slots without reporting them. */
+/** Patroni copies permanent slots without reporting them. */
 function copyState({ config }: ClusterView, { data: { kornak } }: Member, slot: string): CopyState {
-  if (kornak?.can.includes(REPORTS_SLOTS) !== true)
-    return Object.hasOwn(config.value?.permanentSlots ?? {}, slot) ? 'unknown' : 'missing';
+  if (kornak === undefined) return Object.hasOwn(config.value?.permanentSlots ?? {}, slot) ? 'unknown' : 'missing';
   const { ready = [], unproven = [] } = kornak.slots ?? {};
   if (ready.includes(slot)) return 'ready';
   return unproven.includes(slot) ? 'unproven' : 'missing';

@@ -1,8 +1,5 @@
 // The question that a leader asks before it steps down for a fault that its standbys may share (docs/troubleshoot/fitness.md).
 
-/** The member answers a leader's `SuccessorCheck`. */
-export const SUCCESSOR_CHECK_CAPABILITY = 'successor_check';
-
 /**
  * What a successor must have, besides volumes that accept writes. space: nothing else.
  * sessions: new sessions work, and replayed locks take less than half of its lock table.

@@ -1,7 +1,7 @@
 // Consumers' own slots are handled as permanent slots that the leader never creates.
 import type { ClusterView } from '../model/cluster.ts';
 import type { Slot } from '../model/local-postgres.ts';
-import { isTableSyncSlot, REPORTS_SLOTS } from '../model/logical-slot.ts';
+import { isTableSyncSlot } from '../model/logical-slot.ts';
 import { isCertain, named, type SlotRecord } from '../model/slot-record.ts';
 import type { DynamicConfig } from '../settings/dynamic-config.ts';
 import type { PermanentSlot } from '../settings/slot-settings.ts';
@@ -20,13 +20,11 @@ export function isUsableFeedSlot(slot: Slot): boolean {
   return isFeedSlot(slot) && slot.isLost !== true && slot.confirmedFlushLsn !== undefined;
 }
 
-/** The record that replicas follow. Under a leader that does not maintain it, their copies would retain WAL forever. */
+/** The record that replicas follow. Under Patroni, which does not maintain it, their copies would retain WAL forever. */
 export function followedRecord(view: ClusterView | undefined): SlotRecord | undefined {
   if (view?.slots === undefined) return undefined;
   const leader = view.members.find(({ name }) => name === view.leader?.name);
-  return leader === undefined || leader.data.kornak?.can.includes(REPORTS_SLOTS) === true
-    ? view.slots.value
-    : undefined;
+  return leader === undefined || leader.data.kornak !== undefined ? view.slots.value : undefined;
 }
 
 /** Adds the carried slots to the permanent ones, and removes those that stay broken until an operator accepts their gap. */

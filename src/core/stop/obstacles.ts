@@ -57,12 +57,11 @@ function obstacleIn({ config, members, unguarded }: ClusterView, me: string): Ob
 
 /** A restore must work when members are lost, so only the other operations are refused because of an absent one. */
 function unawareMember(view: ClusterView, { other }: Requester): Obstacle | undefined {
-  const capability = other === undefined ? 'restore' : 'stop';
-  const older = view.members.find(({ data }) => data.kornak?.can.includes(capability) !== true)?.name;
-  if (older !== undefined)
+  const patroni = view.members.find(({ data }) => data.kornak === undefined)?.name;
+  if (patroni !== undefined)
     return [
-      `${older} runs Patroni or an older Kornak, which would not stop for it`,
-      other === undefined ? `upgrade ${older}, or stop it` : `upgrade ${older}`,
+      `${patroni} runs Patroni, which would not stop for it`,
+      `migrate ${patroni} to Kornak${other === undefined ? ', or stop it' : ''}`,
     ];
   const absent = other === undefined || other.members === 'any' ? undefined : absentMember(view, other.members);
   if (absent === undefined) return undefined;

@@ -108,13 +108,6 @@ const reportedBy =
     return { ...decision, plan: { ...decision.plan, publish: { ...rest, ...(reported && { kornak: reported }) } } };
   };
 
-test('mixed versions: failover waits for the lease if /sync names members that cannot revoke', async () => {
-  const older = reportedBy((reported) => ({ ...reported, can: reported.can.filter((what) => what !== 'revoke') }));
-  const { revocations, leaderChanges } = await run(9, { faults: ['machine-freeze'], decide: older });
-  expect(revocations).toBe(0);
-  expect(leaderChanges).toBeGreaterThan(0);
-});
-
 test('mixed versions: additional capabilities of a later version change nothing', async () => {
   const later = reportedBy((reported) => ({ ...reported, protocol: 2, can: ['more', ...reported.can] }));
   const { revocations } = await run(1, { faults: ['machine-freeze'], decide: later });

@@ -18,9 +18,8 @@ import {
   type StopState,
   type StopWrite,
 } from '../../../src/core/stop/writes.ts';
-import { at, configKey, leaderKey, member, SYSTEM_ID, view } from '../../support/core-builders.ts';
+import { at, configKey, leaderKey, member, patroniMember, SYSTEM_ID, view } from '../../support/core-builders.ts';
 
-const able = (name: string, ...can: string[]) => member(name, { kornak: { protocol: 1, can: ['restore', ...can] } });
 const RESTORE = { member: 'a' };
 const UNGUARDED = { unguarded: [{ name: 'b', term: 7, revision: 8 }] };
 const UPGRADE = { member: 'a', other: { kind: 'upgrade', members: ['a', 'b'] } };
@@ -28,7 +27,7 @@ const UPGRADE = { member: 'a', other: { kind: 'upgrade', members: ['a', 'b'] } }
 function cluster(more: Partial<ClusterView> = {}, run?: RestoreRun): ClusterView {
   const restore = { value: decodeRestore(encodeRestore({ run, restored: undefined })).value, revision: 10 };
   const term = { value: { name: 'b', timeline: 1, grantedTtlMs: 5_000 }, revision: 7 };
-  return view({ members: [able('a', 'stop'), able('b', 'stop')], term, restore, ...more });
+  return view({ members: [member('a'), member('b')], term, restore, ...more });
 }
 
 test('any operation may stop a cluster whose members all understand the request', () => {
@@ -36,14 +35,19 @@ test('any operation may stop a cluster whose members all understand the request'
 });
 
 test.each<[string, Partial<ClusterView>]>([
-  ['runs 0.2.0', { members: [able('a', 'stop'), able('b')] }],
-  ['is expected but absent', { members: [able('a', 'stop')], term: { value: undefined, revision: 0 } }],
+  ['is expected but absent', { members: [member('a')], term: { value: undefined, revision: 0 } }],
   ['is only in /sync', { sync: { value: { leader: 'a', voters: ['c'], quorum: 0 }, revision: 1 } }],
   ['is only in /failsafe', { failsafe: { value: { c: 'http://c' }, revision: 1 } }],
   ['has only a slot', { status: { optime: undefined, slots: {}, retainSlots: ['a', 'c'] } }],
 ])('only a restore may stop the cluster if a member %s', (_, more) => {
   expect(whyNotStoppable(cluster(more), UPGRADE, undefined)?.code).toBe('KN7404');
   expect(whyNotStoppable(cluster(more), RESTORE, undefined)).toBeUndefined();
+});
+
+test('nothing may stop a cluster in which a member runs Patroni', () => {
+  const mixed = cluster({ members: [member('a'), patroniMember('b')] });
+  for (const by of [UPGRADE, RESTORE])
+    expect(whyNotStoppable(mixed, by, undefined)?.message).toContain('b runs Patroni');
 });
 
 test("a lost member's request is replaced only by an operation of the same kind", () => {

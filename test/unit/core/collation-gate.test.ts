@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { whyNoPrimary } from '../../../src/core/explain/no-primary.ts';
-import { type GateStep, STOPS_WORKERS_CAPABILITY } from '../../../src/core/model/collation-gate.ts';
+import type { GateStep } from '../../../src/core/model/collation-gate.ts';
 import type { LocalPostgres } from '../../../src/core/model/local-postgres.ts';
 import { seen } from '../../../src/core/model/seen.ts';
 import {
@@ -27,17 +27,17 @@ const RESTARTED = { electedWith: { term: 10, lsn: at(2000) } };
 
 const leading = (server: LocalPostgres, gate?: GateStep, cluster = LED) =>
   observation({
-    postgres: { ...server, fitness: { ...FIT, gate, subscription: 'feed' } },
+    postgres: { ...server, fitness: { ...FIT, gate } },
     lease: held(),
     cluster: seen(cluster, NOW_MS),
   });
 const elected = (replayedAll = true): LocalPostgres =>
   standby({ receiverRuns: false, receiver: undefined, upstream: undefined, receivedLsn: at(1000), replayedAll });
-const upgraded = (...can: string[]) =>
+const upgraded = () =>
   member('b', {
     replicationState: 'streaming',
     xlogLocation: at(1000),
-    kornak: { protocol: 1, can: ['pledge', ...can], concerns: [{ kind: 'reindex', detail: 'about 3 GiB to rebuild' }] },
+    kornak: { protocol: 1, can: [], concerns: [{ kind: 'reindex', detail: 'about 3 GiB to rebuild' }] },
   });
 
 ruleTable([
@@ -75,16 +75,13 @@ test('a restart that was refused is not repeated at once', () => {
   expect(decide(leading(primary(), 'startWorkers'), mem).rule).not.toBe('T67');
 });
 
-test.each([
-  [[STOPS_WORKERS_CAPABILITY], 'S35'],
-  [[], 'S30'],
-])('a subscription prevents a switchover only to an agent that would not stop it: %j', (can, rule) => {
+test('a switchover can name a member that must rebuild the indexes', () => {
   const cluster = view({
     leader: leaderKey('a'),
-    members: [member('a', { role: 'primary' }), upgraded(...can)],
+    members: [member('a', { role: 'primary' }), upgraded()],
     failover: { value: { leader: 'a', candidate: 'b' }, revision: 20 },
   });
-  expect(decide(leading(primary({ senders: [sender('b')] }), undefined, cluster), memory(SERVING)).rule).toBe(rule);
+  expect(decide(leading(primary({ senders: [sender('b')] }), undefined, cluster), memory(SERVING)).rule).toBe('S35');
 });
 
 test('a blocked failover is explained with the command and the size', () => {

@@ -23,6 +23,7 @@ import {
   member,
   memberData,
   memory,
+  patroniMember,
   NOW_MS,
   observation,
   primary,
@@ -36,10 +37,10 @@ import { realClock } from '../../support/real-clock.ts';
 import { ruleTable } from '../../support/rule-cases.ts';
 import { syncInput, syncMember, waiting } from '../../support/sync-input.ts';
 
-const OLDER = { replicationState: 'streaming', xlogLocation: at(1000) } as const;
-const MATCHING = { ...OLDER, kornak: { protocol: 1, can: ['pledge', 'fitness'] } } as const;
+const STREAMING = { replicationState: 'streaming', xlogLocation: at(1000) } as const;
+const MATCHING = { ...STREAMING, kornak: { protocol: 1, can: [] } } as const;
 const COLLATION = { kind: 'collation', detail: 'version 2, not 1' } as const;
-const MISMATCHED = { ...OLDER, kornak: { ...MATCHING.kornak, concerns: [COLLATION] } } as const;
+const MISMATCHED = { ...STREAMING, kornak: { ...MATCHING.kornak, concerns: [COLLATION] } } as const;
 const REFUSED = { purpose: 'replication', server: 'b', user: 'r', database: 'd', cause: 'role', detail: 'no' } as const;
 const MISSING = { missingVolumes: [{ detail: '/big is missing', isUnmounted: true }] };
 const SETTLED = { role: 'primary', checkpointTerm: 10, historyTerm: 10, servingTerm: 10, statusAtMs: NOW_MS } as const;
@@ -122,8 +123,8 @@ test('a mismatch, a slow tablespace and a refused login are published, and do no
 });
 
 /** The best candidate, if b has the higher priority and is at position 1000. */
-function winner(b: Partial<MemberData>, c: Partial<MemberData>, positionOfC: number) {
-  const cluster = view({ members: [member('b', { ...b, tags: { failover_priority: 9 } }), member('c', c)] });
+function winner(b: Partial<MemberData>, c: Partial<MemberData>, positionOfC: number, memberC = member) {
+  const cluster = view({ members: [member('b', { ...b, tags: { failover_priority: 9 } }), memberC('c', c)] });
   const term = cluster.term.revision;
   const votes = [voteOf('b', 1000, { term }), voteOf('c', positionOfC, { term })];
   return contenders({ view: { ...cluster, votes }, peers: new Map(), maximumLagBytes: 1e6, checkTimeline: false })[0];
@@ -133,7 +134,6 @@ describe('a member that does not match its data', () => {
   test.each<[string, Partial<MemberData>, number, string]>([
     ['loses a tie despite its priority', MATCHING, 1000, 'c'],
     ['wins with more WAL', MATCHING, 999, 'b'],
-    ['is ranked as an older agent ranks it', OLDER, 1000, 'b'],
     ['wins if no other can', { ...MATCHING, tags: { nofailover: true } }, 1000, 'b'],
   ])('%s', (_, c, position, name) => {
     expect(winner(MISMATCHED, c, position)).toMatchObject({ name, rank: 1 });
@@ -176,10 +176,10 @@ describe('a member that does not match its data', () => {
 
 describe('a member with damaged pages', () => {
   const reporting = (...kinds: Concern['kind'][]): Partial<MemberData> => ({
-    ...OLDER,
+    ...STREAMING,
     kornak: {
       protocol: 1,
-      can: ['pledge', 'fitness', 'damage'],
+      can: [],
       concerns: kinds.map((kind) => ({ kind, detail: kind })),
     },
   });
@@ -188,11 +188,17 @@ describe('a member with damaged pages', () => {
     ['loses a tie despite its priority', reporting(), 1000, 'c'],
     ['loses a tie with a mismatched member', reporting('library'), 1000, 'c'],
     ['wins with more WAL', reporting(), 999, 'b'],
-    ['is ranked as 0.6.0 ranks it', MATCHING, 1000, 'b'],
     ['wins if no other can', { ...reporting(), tags: { nofailover: true } }, 1000, 'b'],
   ])('in an election %s', (_, c, position, name) => {
     expect(winner(reporting('damage'), c, position)).toMatchObject({ name, rank: 1 });
   });
+
+  test.each(['damage', 'collation'] as const)(
+    'with the concern %s is ranked as Patroni ranks it, if that is a rival',
+    (kind) => {
+      expect(winner(reporting(kind), STREAMING, 1000, patroniMember)).toMatchObject({ name: 'b', rank: 1 });
+    },
+  );
 
   test.each<[Concern['kind'][], Concern['kind'][], string]>([
     [['damage'], [], 'c'],
@@ -287,7 +293,7 @@ describe('a server that fails every new session', () => {
 
 describe('a member that needs a rebuild of the indexes', () => {
   const concerns = [{ kind: 'reindex', detail: 'version 2, not 1' }] as const;
-  const upgraded = member('b', { ...OLDER, kornak: { ...MATCHING.kornak, concerns } });
+  const upgraded = member('b', { ...STREAMING, kornak: { ...MATCHING.kornak, concerns } });
 
   test('is no candidate unless it is named', () => {
     const cluster = view({ members: [upgraded] });

@@ -18,7 +18,7 @@ export function failsafeSeen(mem: Memory, view: ClusterView, obs: Observation): 
 export function votingStandbys({ votingStandbys: before }: Memory, { sync, members }: ClusterView): readonly string[] {
   const now = sync.value.voters.filter((name) => {
     const member = members.find((each) => each.name === name);
-    return member === undefined ? before.includes(name) : member.data.kornak?.can.includes('pledge') === true;
+    return member === undefined ? before.includes(name) : member.data.kornak !== undefined;
   });
   return now.length === before.length && now.every((name) => before.includes(name)) ? before : now;
 }

@@ -103,10 +103,6 @@ export async function sortLibraries(sql: Sql, deadline: Deadline): Promise<SortL
   return { c: c ?? undefined, i: i ?? undefined };
 }
 
-export function enabledSubscription(sql: Sql, deadline: Deadline): Promise<string | undefined> {
-  return sql.value('select min(subname::text) as name from pg_subscription where subenabled', 'name', deadline);
-}
-
 export async function loginRoles(sql: Sql, deadline: Deadline): Promise<readonly string[]> {
   const rows = await sql.query('select rolname from pg_authid where rolcanlogin order by 1', deadline);
   return rows.map(({ rolname }) => String(rolname));

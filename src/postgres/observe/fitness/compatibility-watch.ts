@@ -11,7 +11,6 @@ import {
   type DatabaseNeeds,
   databaseNeeds,
   defaultCollations,
-  enabledSubscription,
   loginRoles,
   mismatchText,
   sortLibraries,
@@ -35,7 +34,6 @@ export interface Findings extends CollationFindings {
   readonly used: readonly UsedCollation[];
   /** Those that can log in. */
   readonly roles: readonly string[];
-  readonly subscription: string | undefined;
 }
 
 /** Finds collations and extension libraries in which this host does not match the data. A check that fails changes nothing. */
@@ -145,7 +143,6 @@ export class CompatibilityWatch {
       used,
       isComplete: read.length === databases.length,
       roles: await loginRoles(sql, deadline),
-      subscription: await enabledSubscription(sql, deadline),
     };
   }
 

@@ -3,10 +3,10 @@ import { rememberedOf } from '../../../election/remembered.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 
-/** With a Patroni member or an older version in the cluster, every change of leader is a full election. */
+/** With a Patroni member in the cluster, every change of leader is a full election. */
 export function allowsHandover({ view, paused, config }: Context): boolean {
   if (view === undefined || paused || config.standbyCluster !== undefined) return false;
-  return view.members.every(({ data }) => data.kornak?.can.includes('handover') === true);
+  return view.members.every(({ data }) => data.kornak !== undefined);
 }
 
 /** This member saw the latest term end, and its leader released the lock or has reported that PostgreSQL is stopped. */

@@ -1,5 +1,5 @@
 // When the synchronous standbys may revoke a leader's term (docs/internals/safety.md): its commits must depend on them,
-// it must have its own guard, and it must support revocation.
+// and it must run Kornak with its own guard.
 import { containsName, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView, LeaderKey, MemberData } from '../../../model/cluster.ts';
 import type { LeaderToWatch } from '../../../model/leader-signs.ts';
@@ -13,22 +13,16 @@ export interface Revocable {
   readonly data: MemberData;
 }
 
-function can(data: MemberData | undefined, what: string): boolean {
-  return data?.kornak?.can.includes(what) === true;
-}
-
 /** An absent member cannot vote, so it does not matter here. */
 function canAllStandbysVote(view: ClusterView): boolean {
   const syncSet = syncSetOf(view);
-  return view.members.every(
-    ({ name, data }) => !containsName(syncSet, name) || (can(data, 'revoke') && can(data, 'pledge')),
-  );
+  return view.members.every(({ name, data }) => !containsName(syncSet, name) || data.kornak !== undefined);
 }
 
-/** The leader has a term record, supports revocation, and is fenced by its own guard. */
+/** The leader has a term record, runs Kornak, and is fenced by its own guard. */
 function isGuarded(view: ClusterView, { name, term }: LeaderKey, data: MemberData): boolean {
   const isMarked = view.unguarded.some((mark) => mark.name === name);
-  return view.term.revision === term && can(data, 'guard') && can(data, 'revoke') && !isMarked;
+  return view.term.revision === term && data.kornak !== undefined && !isMarked;
 }
 
 function isSyncStandbyOf(view: ClusterView, leader: string, me: string): boolean {
@@ -72,5 +66,7 @@ export function leaderToWatch(ctx: Context): LeaderToWatch | 'as before' | undef
 export function isRevocable({ view, held, paused, me }: Context): boolean {
   if (view === undefined || held === undefined || paused) return false;
   const { leader, voters } = view.sync.value;
-  return leader === me && view.members.some(({ name, data }) => containsName(voters, name) && can(data, 'revoke'));
+  return (
+    leader === me && view.members.some(({ name, data }) => containsName(voters, name) && data.kornak !== undefined)
+  );
 }

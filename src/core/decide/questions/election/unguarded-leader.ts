@@ -26,9 +26,7 @@ export function addressToInspect({ me }: Context, { view, mark }: Obstacle): Ups
   if (leader !== mark.name || view.term.value?.name !== mark.name || voters.length === 0)
     return 'it has no synchronous standby';
   if (!containsName(voters, me)) return 'only one of its synchronous standbys can check it';
-  const streaming = view.members.find(
-    ({ name, data }) => containsName(voters, name) && data.kornak?.can.includes('pledge') !== true,
-  );
+  const streaming = view.members.find(({ name, data }) => containsName(voters, name) && data.kornak === undefined);
   if (streaming !== undefined) return `${streaming.name} does not run Kornak and may still acknowledge its commits`;
   return upstreamOf(mark.connUrl) ?? 'its address was not recorded';
 }

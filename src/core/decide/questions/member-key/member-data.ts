@@ -1,17 +1,10 @@
-import { KEEPS_BACKUPS_CAPABILITY } from '../../../config-change/kept-backups.ts';
 import { REQUIRE_STANDBY_CAPABILITY } from '../../../model/alone.ts';
-import { SWITCH_CAPABILITY } from '../../../model/cluster-switch.ts';
 import type { KornakCapabilities, MemberData, MemberState } from '../../../model/cluster.ts';
-import { STOPS_WORKERS_CAPABILITY } from '../../../model/collation-gate.ts';
-import { DAMAGE_CAPABILITY, FITNESS_CAPABILITY } from '../../../model/fitness.ts';
-import { REPORTS_SLOTS } from '../../../model/logical-slot.ts';
 import { maxLsn } from '../../../model/lsn.ts';
 import { replicationStateOf } from '../../../model/replication-state.ts';
 import { scheduledRestartFields } from '../../../model/restart.ts';
 import { isOverwritten, isUpgradeRun, KEPT_TAG } from '../../../model/restore.ts';
 import { stateOfJob } from '../../../model/state-of-job.ts';
-import { SUCCESSOR_CHECK_CAPABILITY } from '../../../model/successor-check.ts';
-import { ASYNC_CANDIDATE_CAPABILITY, PREPARATION_CAPABILITY } from '../../../operations/leader-change.ts';
 import { tagsInEffect } from '../../../topology/detour.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
@@ -27,7 +20,10 @@ import { catalogXmins, failoverSlots } from '../slots/slots-ready.ts';
 import { uncheckedReportOf, walReportOf } from '../wal/wal-state.ts';
 import { crashEndOf, slotReportOf } from './slot-report.ts';
 
-/** The protocol version and features that this member announces to the others. */
+/**
+ * The protocol version and features that this member announces to the others. This release takes all but the last for granted in
+ * every Kornak member, but the previous release tests for them. A starting agent also refuses a member that lacks `keeps-backups`.
+ */
 const CAPABILITIES = {
   protocol: 1,
   can: [
@@ -39,15 +35,15 @@ const CAPABILITIES = {
     'stop',
     'upgrade',
     'handover',
-    SWITCH_CAPABILITY,
-    FITNESS_CAPABILITY,
-    STOPS_WORKERS_CAPABILITY,
-    DAMAGE_CAPABILITY,
-    REPORTS_SLOTS,
-    ASYNC_CANDIDATE_CAPABILITY,
-    SUCCESSOR_CHECK_CAPABILITY,
-    PREPARATION_CAPABILITY,
-    KEEPS_BACKUPS_CAPABILITY,
+    'cluster-switch',
+    'fitness',
+    'stops-workers',
+    'damage',
+    'slots',
+    'async-candidate',
+    'successor_check',
+    'prepare',
+    'keeps-backups',
     REQUIRE_STANDBY_CAPABILITY,
   ],
 } as const;

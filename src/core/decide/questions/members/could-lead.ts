@@ -7,7 +7,6 @@ import { drawbackOf, lacksWatchdog, needsReindex } from '../../../model/fitness.
 import { LSN_ZERO, type WalPosition } from '../../../model/lsn.ts';
 import type { Unfit } from '../../../model/memory/server.ts';
 import { known } from '../../../model/seen.ts';
-import { SUCCESSOR_CHECK_CAPABILITY } from '../../../model/successor-check.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
 import { type Context, memberOf, tagsOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
@@ -56,11 +55,11 @@ export function betterOff(ctx: Context, unfit: Unfit): readonly Member[] {
   return voting.length > view.sync.value.quorum ? fit.filter(isVoter) : [];
 }
 
-/** A member's key says nothing about WAL that it has yet to replay, so a leader needs an answer to its check. Older agents give none. */
+/** A member's key says nothing about WAL that it has yet to replay, so a leader needs an answer to its check. Patroni gives none. */
 function isFreeOf({ held, mem, obs }: Context, { check }: Unfit, { data: { kornak } }: Member): boolean {
   if (check === undefined || held === undefined) return true;
   if (check === 'sessions' && obs.postgres.health.server.fault?.isInherited === true) return false;
-  if (kornak?.can.includes(SUCCESSOR_CHECK_CAPABILITY) !== true) return true;
+  if (kornak === undefined) return true;
   return mem.askedCheck !== undefined && kornak.passedCheck === mem.askedCheck.id;
 }
 

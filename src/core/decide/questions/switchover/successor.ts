@@ -1,7 +1,6 @@
 import { compareRanked } from '../../../election/order.ts';
 import { containsName } from '../../../election/sync-set.ts';
 import type { FailoverRequest } from '../../../model/cluster.ts';
-import { STOPS_WORKERS_CAPABILITY } from '../../../model/collation-gate.ts';
 import {
   drawbackOf,
   isWorseThan,
@@ -113,12 +112,8 @@ function ownBar(ctx: Context, name: string): string | undefined {
   return watchdogFailed(ctx, name) ? 'cannot become the leader: its watchdog does not work' : undefined;
 }
 
-function orderBar(ctx: Context, { candidate, leader }: FailoverRequest, name: string): string | undefined {
-  if (!needsReindex(memberOf(ctx, name)?.data)) return undefined;
-  if (candidate !== name) return 'must rebuild the indexes';
-  if (memberOf(ctx, name)?.data.kornak?.can.includes(STOPS_WORKERS_CAPABILITY) === true) return undefined;
-  const subscription = leader === undefined ? undefined : ctx.obs.postgres.fitness?.subscription;
-  return subscription && `must rebuild the indexes; disable subscription ${subscription}, and try again after 30 s`;
+function orderBar(ctx: Context, { candidate }: FailoverRequest, name: string): string | undefined {
+  return candidate !== name && needsReindex(memberOf(ctx, name)?.data) ? 'must rebuild the indexes' : undefined;
 }
 
 function siteBar(ctx: Context, { site }: FailoverRequest, name: string): string | undefined {

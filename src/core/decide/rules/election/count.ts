@@ -45,8 +45,7 @@ function resultOf(ctx: Context, it: Vacant): ElectionResult {
       name !== former &&
       answers.get(name)?.kind !== 'unknown',
   );
-  const canVote = (name: string): boolean =>
-    up.some((each) => each.name === name && each.data.kornak?.can.includes('pledge') === true);
+  const canVote = (name: string): boolean => up.some((each) => each.name === name && each.data.kornak !== undefined);
   const names = up.map((member) => member.name);
   const field = fieldOf(ctx, it);
   const rivals = waitedMs < LIMITS.rivalWaitMs ? liveRivals(ctx, it, field) : [];

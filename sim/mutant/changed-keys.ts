@@ -1,9 +1,5 @@
-// An agent that knows nothing of damaged pages, as in version 0.6.0.
-import { decide } from '../../src/core/decide/decide.ts';
 import type { KornakCapabilities, Member, MemberData } from '../../src/core/model/cluster.ts';
-import { DAMAGE_CAPABILITY } from '../../src/core/model/fitness.ts';
 import type { Observation } from '../../src/core/model/observation.ts';
-import type { Decide } from '../mutant/mutant.ts';
 
 export type KeyChange = (kornak: KornakCapabilities) => Partial<KornakCapabilities>;
 
@@ -21,16 +17,3 @@ export function withChangedKeys(observation: Observation, change: KeyChange): Ob
     cluster: { ...cluster, value: { ...cluster.value, members: cluster.value.members.map(changed) } },
   };
 }
-
-const withoutCapability: KeyChange = ({ can }) => ({ can: can.filter((each) => each !== DAMAGE_CAPABILITY) });
-
-export const decideWithoutDamage: Decide = (observation, memory) => {
-  const made = decide(
-    withChangedKeys(observation, ({ concerns }) => (concerns === undefined ? {} : { concerns: [] })),
-    memory,
-  );
-  const { publish } = made.plan;
-  return publish === undefined
-    ? made
-    : { ...made, plan: { ...made.plan, publish: changedKey(publish, withoutCapability) } };
-};
