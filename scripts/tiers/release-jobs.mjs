@@ -8,7 +8,7 @@ export const RELEASE_JOBS = [
   'debian-13/import/check',
   'debian-13/restore/right-data',
   'applications/vendure',
-  // Earlier releases: their interfaces, their agents beside this one, and what they stored and installed.
+  // The previous release: its interfaces, its agents beside this one, and what it stored and installed.
   'debian-13/upgrade/installed-0.12.0',
   'debian-13/upgrade/rolling-upgrade',
   'upgrade/mixed-backups',

@@ -295,9 +295,9 @@ async function checkBeforeStart(
   ]);
   refuseLogin(found);
   if (isAwaited) return { found, isAwaited };
-  const check = { log: log.of('dcs'), access: ports.peers.access };
-  const others = await checkName({ ...check, store, storePrefix, name, isOver, sleep });
-  await refuseOldMembers(others, { ...check, isPostgresRunning: found.postmaster !== undefined });
+  const check = { log: log.of('dcs'), access: ports.peers.access, sleep };
+  const readAgain = () => checkName({ ...check, store, storePrefix, name, isOver });
+  await refuseOldMembers(await readAgain(), { ...check, readAgain, isPostgresRunning: found.postmaster !== undefined });
   await checkEtcd(initial, postgres, found, isOver);
   return { found, isAwaited };
 }

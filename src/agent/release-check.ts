@@ -2,6 +2,7 @@
 import { type ApiClientOptions, withPath } from '../api/client.ts';
 import type { Member } from '../core/model/cluster.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
+import type { Problem } from '../errors/problem.ts';
 import type { Log } from '../ports/log.ts';
 import { Refusal } from '../system/refusal.ts';
 import { httpGet } from './http-peers.ts';
@@ -13,21 +14,36 @@ interface ReleaseCheck {
   readonly log: Log;
   readonly access?: ApiClientOptions;
   readonly isPostgresRunning: boolean;
+  readonly readAgain: () => Promise<readonly OtherMember[]>;
+  readonly sleep: (ms: number) => Promise<void>;
 }
 
 const LIVENESS_MS = 3_000;
+/** An updated agent answers requests shortly before it replaces the key of its predecessor. */
+const REPLACED_WITHIN_MS = 5_000;
 /** Up to 0.12, a member key names no release. Only 0.8 and older can be told apart, because they lack this capability. */
-const CAPABILITY_OF_0_9 = 'keeps-backups';
+const CAPABILITY_SINCE_0_9 = 'keeps-backups';
 
 /** Only warns if PostgreSQL is running here: without an agent, the guard would kill a primary. */
 export async function refuseOldMembers(others: readonly OtherMember[], check: ReleaseCheck): Promise<void> {
-  const old = others.filter(({ data }) => data.kornak?.can.includes(CAPABILITY_OF_0_9) === false);
-  // The key of a stopped agent stays until its lease expires. A running server must not wait for these requests.
-  const running = check.isPostgresRunning ? old : await answering(old, check.access);
+  const old = others.filter(isOld);
+  if (old.length === 0) return;
+  if (check.isPostgresRunning) return logProblem(check.log, 'WARNING', problemWith(old));
+  // The key of a stopped agent stays until its lease expires.
+  const running = await answering(old, check.access);
   if (running.length === 0) return;
-  const problem = AGENT_ERRORS.membersTooOld({ members: running.map(({ name }) => name).join(', ') });
-  if (!check.isPostgresRunning) throw new Refusal(problem);
-  logProblem(check.log, 'WARNING', problem);
+  await check.sleep(REPLACED_WITHIN_MS);
+  const stillOld = (await check.readAgain()).filter(isOld);
+  const confirmed = running.filter(({ name }) => stillOld.some((member) => member.name === name));
+  if (confirmed.length > 0) throw new Refusal(problemWith(confirmed));
+}
+
+function isOld({ data }: OtherMember): boolean {
+  return data.kornak?.can.includes(CAPABILITY_SINCE_0_9) === false;
+}
+
+function problemWith(members: readonly OtherMember[]): Problem {
+  return AGENT_ERRORS.membersTooOld({ members: members.map(({ name }) => name).join(', ') });
 }
 
 async function answering(members: readonly OtherMember[], access?: ApiClientOptions): Promise<readonly OtherMember[]> {

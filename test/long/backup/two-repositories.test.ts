@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { bootstrapWithBackups, repositoryOf } from '../../../lab/backup/repository.ts';
 import type { BackupStatus } from '../../../src/features/repository/status.ts';
-import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import {
   backupJson,
   backupStatus,
@@ -14,15 +13,14 @@ import {
   writeSegments,
 } from '../../support/backups.ts';
 import { LONG_LEASE, ownCluster, START_MS_MAX } from '../../support/cluster-fixtures.ts';
-import { type ClusterOptions, type TestMember, until } from '../../support/kornak-cluster.ts';
+import { type TestMember, until } from '../../support/kornak-cluster.ts';
 import { ctl, refusal, restore, scratchDirectory } from '../../support/restores.ts';
 import { hasServer, startMinio } from '../../support/storage-servers.ts';
-import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from '../upgrade/released-checkout.ts';
 
 const WAIT_MS = 60_000;
 
-async function start(repository: object, options: ClusterOptions = {}) {
-  const cluster = await ownCluster({ members: ['a', 'b'], dcs: { kornak: LONG_LEASE }, ...options });
+async function start(repository: object) {
+  const cluster = await ownCluster({ members: ['a', 'b'], dcs: { kornak: LONG_LEASE } });
   await useSmallSegments(cluster);
   await bootstrapWithBackups(cluster, { backlog_max: '12MB', clone_replicas: true, drill: { amcheck: false } });
   const second = {
@@ -147,31 +145,4 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', { timeout: 600_000
     await ctl(leader, 'backup', 'create', '--repo', 'first', '--start-over');
     await statusWhen(leader, 'no problem is left', ({ problems }) => problems.length === 0);
   });
-
-  test.skipIf(!historyHasRelease('0.3.0'))(
-    'release 0.3.0 archives to the first, and a current leader completes the second',
-    { timeout: BUILD_TIMEOUT_MS + 600_000 },
-    async () => {
-      const release = await buildRelease('0.3.0');
-      const command =
-        (name: string) =>
-        (...args: readonly string[]) => [
-          process.execPath,
-          join(name === 'a' ? PACKAGE_ROOT : release, 'bin/kornak'),
-          ...args,
-        ];
-      const { cluster, leader, replica: old } = await start({ path: scratchDirectory() }, { command });
-      const { second } = await statusWhen(leader, 'the first is ready', (it) => isReady(it) && it.second?.listing);
-      expect(second?.members).toMatchObject([{ name: 'a' }, { problem: { code: 'KN0108' } }]);
-      expect(await backupJson(leader, 'create')).toMatchObject({ ok: true, member: 'b' });
-      expect(await backupJson(leader, 'create', '--repo', 'second')).toMatchObject({ ok: true, member: 'a' });
-
-      await ctl(leader, 'switchover', '--candidate', 'b', '--force');
-      await cluster.healthy();
-      await writeSegments(old, 2);
-      await ctl(leader, 'switchover', '--candidate', 'a', '--force');
-      await statusWhen(leader, 'it archives again', (it) => it.second?.archive);
-      expect(await backupJson(leader, 'list')).toMatchObject({ gaps: [], second: { gaps: [] } });
-    },
-  );
 });

@@ -7,13 +7,13 @@ import { Doctor, WITH_API_LOGIN } from '../../support/doctor.ts';
 import { type AgentCommand, kornakCommand } from '../../support/kornak-cluster.ts';
 import { fitForPatroni, patroniCommand, patroniMissing } from '../../support/patroni-member.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
-import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from '../upgrade/released-checkout.ts';
+import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease, PREVIOUS_RELEASE } from '../upgrade/released-checkout.ts';
 
-test.skipIf(patroniMissing() !== undefined || !historyHasRelease('0.1.0'))(
-  'doctor checks Patroni and release 0.1.0 as far as they allow, with and without etcd',
+test.skipIf(patroniMissing() !== undefined || !historyHasRelease(PREVIOUS_RELEASE))(
+  'doctor checks the previous release, and Patroni as far as it allows, with and without etcd',
   { timeout: BUILD_TIMEOUT_MS },
   async () => {
-    const release = await buildRelease('0.1.0');
+    const release = await buildRelease(PREVIOUS_RELEASE);
     const commands: Record<string, AgentCommand> = {
       patroni: patroniCommand,
       old: (...args) => [process.execPath, join(release, 'bin/kornak'), ...args],
@@ -35,16 +35,16 @@ test.skipIf(patroniMissing() !== undefined || !historyHasRelease('0.1.0'))(
     await cluster.streaming(2, 120_000);
 
     const doctor = new Doctor(patroni.file);
-    await doctor.finds('version-mismatch', /new runs Kornak \d.*\nold runs an older Kornak\npatroni runs Patroni \d/);
+    await doctor.finds('version-mismatch', /new runs Kornak \d.*\nold runs Kornak \d.*\npatroni runs Patroni \d/);
     await doctor.findsNo('postgres-down');
     const report = await doctor.report();
     expect(report.findings.map(({ id }) => id)).toEqual(['version-mismatch']);
-    expect(report.skipped.map(({ subject }) => subject.split(' ').at(-1))).toEqual(['old', 'patroni']);
+    expect(report.skipped.map(({ subject }) => subject.split(' ').at(-1))).toEqual(['patroni']);
     expect(await cluster.ctl('logs', '-n', '5')).toMatchObject({
       code: 0,
       stderr: expect.stringMatching(/No logs from patroni/) as string,
     });
-    expect((await cluster.ctl('stats', 'wal', '-m', 'old')).stderr).toContain('KN0014');
+    expect((await cluster.ctl('stats', 'wal', '-m', 'patroni')).stderr).toContain('KN0014');
     expect((await cluster.ctl('doctor', '--bundle', join(cluster.dir, 'bundle.tar.gz'))).code).toBe(1);
 
     await cluster.ctl('pause', '--wait');

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Machine, SHARED } from '../../../lab/machines/machine.ts';
 import { MachineRoom, machinesMissing } from '../../../lab/machines/machines.ts';
 import { repack } from '../../../lab/machines/packages.ts';
+import { ownVersion } from '../../../src/client/own-version.ts';
 import { until } from '../../../src/local/wait.ts';
 import { buildPackage, hasPrograms } from './build-package.ts';
 import { packageFileCases } from './debian-package.ts';
@@ -48,7 +49,7 @@ describe.skipIf(machinesMissing() ?? !hasPrograms('lintian', 'micromamba'))('the
   beforeAll(async () => {
     room = await MachineRoom.create(['pg1']);
     machine = room.at('pg1');
-    packageFile = await buildPackage(room.sharedDir, '0.1.0');
+    packageFile = await buildPackage(room.sharedDir, ownVersion());
     await machine.run(`apt-get -qq install ${SHARED}/${basename(packageFile)}`);
     await machine.run('mkdir /etc/kornak; cat > /etc/kornak/kornak.yml; systemctl enable --now etcd kornak', CONFIG);
     await untilPrimary();

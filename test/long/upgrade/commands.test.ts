@@ -1,12 +1,11 @@
 // Runs each command line with the kornakctl of the previous release and with this one, on one cluster.
 import { expect, test } from 'vitest';
 import { isRecord } from '../../../src/core/basics/json-record.ts';
-import { isAtLeast } from '../../../src/features/repository/pgbackrest/run.ts';
 import { kornakAt } from '../../../src/local/cluster/product.ts';
 import { run } from '../../../src/local/process/run.ts';
 import { LONG_LEASE, ownCluster, startPair } from '../../support/cluster-fixtures.ts';
 import { WITH_API_LOGIN } from '../../support/doctor.ts';
-import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-checkout.ts';
+import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease, PREVIOUS_RELEASE } from './released-checkout.ts';
 
 const LINES = [
   'list --extended --format json',
@@ -28,9 +27,7 @@ const LINES = [
   'list --no-such-option',
   'check --no-such-option',
   'flush demo nothing',
-];
-/** The fields of these depend on the load, so only the exit codes are compared. */
-const SINCE_0_7 = [
+  // The fields of these depend on the load, so only the exit codes are compared.
   'stats load',
   'stats growth',
   'stats advice',
@@ -44,19 +41,17 @@ function fieldsOf(value: unknown, path = ''): readonly string[] {
   return [path, ...Object.entries(value).flatMap(([name, item]) => fieldsOf(item, `${path}.${name}`))];
 }
 
-test
-  .skipIf(!historyHasRelease('0.4.0'))
-  .each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'] as const)(
-  'kornakctl keeps the exit codes and JSON fields of release %s',
+test.skipIf(!historyHasRelease(PREVIOUS_RELEASE))(
+  'kornakctl keeps the exit codes and JSON fields of the previous release',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
-  async (version) => {
-    const release = kornakAt(await buildRelease(version));
+  async () => {
+    const release = kornakAt(await buildRelease(PREVIOUS_RELEASE));
     const cluster = await ownCluster({ members: ['a', 'b'], dcs: { kornak: LONG_LEASE } });
-    // An older kornakctl does not know the derived login.
+    // The release's kornakctl does not know the derived login.
     for (const member of cluster.members) await member.edit(WITH_API_LOGIN);
     const { leader } = await startPair(cluster);
     const codes = [];
-    for (const line of isAtLeast(version, '0.7.0') ? [...LINES, ...SINCE_0_7] : LINES) {
+    for (const line of LINES) {
       const before = await run(release.ctl(leader.file, ...line.split(' ')));
       const now = await leader.ctl(...line.split(' '));
       codes.push(before.code);

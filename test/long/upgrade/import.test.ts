@@ -1,10 +1,10 @@
-// An import that release 0.7.0 or later began can be finished, aborted or cleaned up. Those releases refuse a newer import.
+// An import that release 0.7.0 or later began can be finished, aborted or cleaned up.
 import { beforeAll, describe, expect, test } from 'vitest';
 import { HOSTED } from '../../../lab/import/hosted-database.ts';
 import { IMPORT_ERRORS as ERRORS } from '../../../src/errors/features/import.ts';
 import { abortImport, cleanUpImport } from '../../../src/features/import/end.ts';
 import { finishImport } from '../../../src/features/import/follow/finish.ts';
-import { startImport } from '../../../src/features/import/start.ts';
+import type { startImport } from '../../../src/features/import/start.ts';
 import { END_IMPORT, inSource, withFault } from '../../support/import-faults.ts';
 import { LEFTOVERS, refusedWith, requestFor, startHosted, startOrders, targetOn } from '../../support/imports.ts';
 import { LoneServer } from '../../support/lone-server.ts';
@@ -32,14 +32,14 @@ describe
     released = { ...(await import(`${dir}/start.js`)), ...(await import(`${dir}/follow/finish.js`)) };
   }, BUILD_TIMEOUT_MS);
 
-  async function begun(start = released.startImport) {
+  async function begun() {
     const [hosted, server] = await Promise.all([
       startHosted(15),
       LoneServer.start(17, undefined, { wal_retrieve_retry_interval: '200ms', archive_mode: 'off' }),
     ]);
     await hosted.sql(TABLES);
     const target = targetOn(server);
-    await start(target, requestFor(hosted, { follow: true }));
+    await released.startImport(target, requestFor(hosted, { follow: true }));
     return { hosted, server, target, leftovers: () => Promise.all([server.sql(LEFTOVERS), hosted.sql(LEFTOVERS)]) };
   }
 
@@ -75,18 +75,5 @@ describe
 
     await cleanUpImport(target, SHOP);
     expect(await leftovers()).toEqual(['0', '0']);
-  });
-
-  // The release would leave the database's users locked out.
-  // This version writes the same record as 0.10.0 to 0.12.0.
-  if (['0.10.0', '0.11.0', '0.12.0'].includes(version)) return;
-  test('the release refuses to finish an import that this version began', async () => {
-    const { hosted, target } = await begun(startImport);
-
-    await expect(released.finishImport(target, SHOP)).rejects.toMatchObject(
-      refusedWith(ERRORS.wrongPhase, 'newer version'),
-    );
-    await hosted.sql('insert into jobs values (2)');
-    expect(await finishImport(target, SHOP)).toMatchObject({ outcome: 'finished' });
   });
 });

@@ -1,4 +1,3 @@
 import { testSteps } from './installed-steps.ts';
 
 testSteps('0.5.0', ['update', 'apply']);
-testSteps('0.5.0', ['apply', 'update', 'apply']);

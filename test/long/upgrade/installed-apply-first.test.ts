@@ -1,8 +1,4 @@
 import { testSteps } from './installed-steps.ts';
+import { PREVIOUS_RELEASE } from './released-checkout.ts';
 
-testSteps('0.7.0', ['apply', 'update', 'apply']);
-testSteps('0.8.0', ['apply', 'update', 'apply']);
-testSteps('0.9.0', ['apply', 'update', 'apply']);
-testSteps('0.10.0', ['apply', 'update', 'apply']);
-testSteps('0.11.0', ['apply', 'update', 'apply']);
-testSteps('0.12.0', ['apply', 'update', 'apply']);
+testSteps(PREVIOUS_RELEASE, ['apply', 'update', 'apply']);

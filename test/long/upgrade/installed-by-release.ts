@@ -4,6 +4,7 @@ import { ownVersion } from '../../../src/client/own-version.ts';
 import { until } from '../../../src/local/wait.ts';
 import { clusterFile, SetupLab, type SetupLabOptions } from '../../support/setup-lab.ts';
 import { installRelease } from '../disasters/install-release.ts';
+import { PREVIOUS_RELEASE } from './released-checkout.ts';
 
 const NODES = [1, 2, 3];
 const POSTMASTER = 'head -n 3 /var/lib/postgresql/*/shop/postmaster.pid';
@@ -13,7 +14,21 @@ interface Options extends SetupLabOptions {
   readonly prepare?: (lab: SetupLab) => Promise<string>;
 }
 
-/** A cluster under writes that a release's own setup installed. Only the operator's machine has this version. */
+/** This version refuses a running release before the previous one. Changes only the package, so the hosts keep the files that they have. */
+async function updateToPrevious(lab: SetupLab): Promise<void> {
+  for (const node of NODES.map((number) => lab.node(number))) {
+    await installRelease(lab, PREVIOUS_RELEASE, [node]);
+    const isUpdated = `journalctl --quiet -u kornak | grep -F 'kornak ${PREVIOUS_RELEASE}: '
+      curl -ksf https://${node.address}:8008/readiness`;
+    await until(
+      `the updated agent of ${node.name} is ready`,
+      async () => (await node.try(isUpdated)).code === 0,
+      90_000,
+    );
+  }
+}
+
+/** A cluster under writes that a release's own setup installed. The operator's machine has the newest version that can manage it. */
 export async function installedByRelease(
   version: Parameters<typeof installRelease>[1],
   more = '',
@@ -30,7 +45,15 @@ export async function installedByRelease(
   const client = lab.client(await lab.apply(file));
   await client.startWriting();
   await expectVersion(version);
-  await lab.operator.run(`dpkg -i ${LAB_PACKAGE}`);
+  let isTooOld = version !== PREVIOUS_RELEASE;
+  if (isTooOld) await installRelease(lab, PREVIOUS_RELEASE, [lab.operator]);
+  else await lab.operator.run(`dpkg -i ${LAB_PACKAGE}`);
+  const prepareUpdate = async (): Promise<void> => {
+    if (!isTooOld) return;
+    await updateToPrevious(lab);
+    await lab.operator.run(`dpkg -i ${LAB_PACKAGE}`);
+    isTooOld = false;
+  };
   const expectNoChange = async () =>
     expect(await lab.plan(file)).toMatchObject({
       code: 0,
@@ -41,10 +64,13 @@ export async function installedByRelease(
     client,
     onAll,
     expectNoChange,
+    /** Gives the nodes at least the previous release, and the operator this version. */
+    prepareUpdate,
     expectUpdated: () => expectVersion(ownVersion()),
     /** The pid and start time of each node's PostgreSQL. */
     postmasters: () => onAll(POSTMASTER),
     async update(): Promise<void> {
+      await prepareUpdate();
       await lab.operator.run(`kornakctl setup update cluster.yml --force --package ${LAB_PACKAGE}`);
       await expectVersion(ownVersion());
     },

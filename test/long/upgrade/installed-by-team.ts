@@ -51,6 +51,7 @@ export function testTeamUpgrade(version: '0.7.0' | '0.8.0' | '0.9.0' | '0.10.0' 
       await lab.operator.run(`${COMMIT}; git clone -q . clone; cp -r shop.secrets released.secrets`);
       const expectRecords = await createRecords(lab);
       const expectHistory = await readHistory(lab, installedMs);
+      await cluster.prepareUpdate();
 
       // The hosts do not know who applied their file, which must not make an edit look outdated.
       const edit = `echo 'postgresql: {parameters: {work_mem: 9MB}}' >> cluster.yml`;

@@ -7,15 +7,13 @@ import { startPair } from '../../support/cluster-fixtures.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { shopCluster } from '../../support/realistic-database.ts';
 import { ctl, scratchDirectory } from '../../support/restores.ts';
-import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-checkout.ts';
+import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease, PREVIOUS_RELEASE } from './released-checkout.ts';
 
-test
-  .skipIf(!HAS_PGBACKREST || !historyHasRelease('0.2.0'))
-  .each(['0.2.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'] as const)(
-  'an upgraded leader undoes the restores of release %s, and works with its replica and its kornakctl',
+test.skipIf(!HAS_PGBACKREST || !historyHasRelease(PREVIOUS_RELEASE))(
+  'an upgraded leader undoes the restores of the previous release, and works with its replica and its kornakctl',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
-  async (version) => {
-    const release = await buildRelease(version);
+  async () => {
+    const release = await buildRelease(PREVIOUS_RELEASE);
     const gate = gatedPgBackRest(scratchDirectory(), 'restore', 'waits');
     const upgraded = new Set<string>();
     const cluster = await shopCluster({
@@ -53,13 +51,10 @@ test
     gate.open();
     await backupsReady(leader);
     expect(await tasks()).toEqual(expect.arrayContaining(oldTasks as unknown[]));
-    // An interrupted restore that has not stopped the cluster blocks nothing. Without a record, it counts as running.
-    const hasRecord = version !== '0.2.0';
-    const restore = expect.objectContaining({ kind: 'restore', state: hasRecord ? 'interrupted' : 'running' });
+    // An interrupted restore that has not stopped the cluster blocks nothing.
+    const restore = expect.objectContaining({ kind: 'restore', state: 'interrupted' });
     await expect.poll(operations, { timeout: 30_000, interval: 1_000 }).toContainEqual(restore);
-    expect(await backupJson(leader, 'expire')).toMatchObject(
-      hasRecord ? { ok: true, expired: [] } : { ok: false, error: expect.stringContaining('restore') },
-    );
+    expect(await backupJson(leader, 'expire')).toMatchObject({ ok: true, expired: [] });
 
     expect(await oldCtl('restore', '--undo', '--force')).toMatchObject({ code: 0 });
     expect(await leader.sql('select id from notes')).toHaveLength(2);
@@ -69,9 +64,7 @@ test
     await ctl(leader, 'restore', '--undo', '--force');
     await cluster.healthy();
     for (const member of cluster.members) expect(await member.sql('select id from notes')).toEqual([{ id: 1 }]);
-    const load = await ctl(leader, 'stats', 'load');
-    if (isAtLeast(version, '0.7.0')) expect(load).not.toContain('is missing');
-    else expect(load).toContain(`The history of ${replica.name} is missing: it needs Kornak 0.7 or later.`);
+    expect(await ctl(leader, 'stats', 'load')).not.toContain('is missing');
     expect((await oldCtl('list')).stdout).toContain('streaming');
   },
 );

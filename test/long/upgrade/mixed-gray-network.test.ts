@@ -4,17 +4,15 @@ import { kornakAt } from '../../../src/local/cluster/product.ts';
 import { ownCluster, START_MS_MAX, startWriter } from '../../support/cluster-fixtures.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { syncKey } from '../../support/sync-cluster.ts';
-import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-checkout.ts';
+import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease, PREVIOUS_RELEASE } from './released-checkout.ts';
 
 const LARGE_RECORD = `set synchronous_commit = local; select pg_logical_emit_message(true, 'test', repeat('x', 20000))`;
 
-test
-  .skipIf(hardwareMissing() !== undefined || !historyHasRelease('0.3.0'))
-  .each(['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'] as const)(
-  'a leader replaces a stalled standby of release %s, and resigns in favor of one',
+test.skipIf(hardwareMissing() !== undefined || !historyHasRelease(PREVIOUS_RELEASE))(
+  'a leader replaces a stalled standby of the previous release, and resigns in favor of one',
   { timeout: BUILD_TIMEOUT_MS + 240_000 },
-  async (version) => {
-    const released = kornakAt(await buildRelease(version));
+  async () => {
+    const released = kornakAt(await buildRelease(PREVIOUS_RELEASE));
     const cluster = await ownCluster({
       ...HARDWARE_OPTIONS,
       dcs: { synchronous_mode: true },
@@ -46,8 +44,5 @@ test
     expect(await cluster.primary(40_000, primary)).toBe(second);
     await writer.acknowledges();
     expect(await writer.lost()).toEqual([]);
-    // Release 0.3.0 reports a setting that it does not know, but must not repeat that.
-    const warnings = (await second.log()).match(/WARNING.*replace_slow_standby/g) ?? [];
-    expect(warnings).toHaveLength(version === '0.3.0' ? 1 : 0);
   },
 );

@@ -5,7 +5,6 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 
 const COMMITS = {
-  '0.1.0': 'fc9fe76c9756df1e2656bb95b24929157284132c',
   '0.2.0': '545af2bb3c5967204959d6342a0943d0c949d79b',
   '0.3.0': '0736d0a3271c379dba9a710a1af0a0c95b8b1237',
   '0.4.0': 'beed7081c9e56703381c6f67186dd7f814ebc08a',
@@ -20,6 +19,9 @@ const COMMITS = {
 };
 
 type Release = keyof typeof COMMITS;
+
+/** The only release whose programs run beside this version. The others are built for what they store. */
+export const PREVIOUS_RELEASE = '0.12.0';
 
 export const BUILD_TIMEOUT_MS = 600_000;
 

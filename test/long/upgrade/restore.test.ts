@@ -1,11 +1,11 @@
-// A restore that a release began is finished and undone by this version, beside a member that is not upgraded.
+// A restore that a release began is finished and undone by this version. Only the previous release keeps running beside it.
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { until } from '../../support/kornak-cluster.ts';
 import { ctl, now, orderCount, restore, scratchDirectory, withBaseBackup } from '../../support/restores.ts';
-import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-checkout.ts';
+import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease, PREVIOUS_RELEASE } from './released-checkout.ts';
 
 test
   .skipIf(!historyHasRelease('0.2.0'))
@@ -36,9 +36,12 @@ test
     const first = leader.ctl('restore', '--force', '--to-time', target, ...source);
     await until('the copy is promoted', () => existsSync(`${gate}/reached`), 60_000);
 
-    await leader.killAgent();
-    upgraded.add(leader.name);
-    leader.start();
+    const replaced = version === PREVIOUS_RELEASE ? [leader] : cluster.members;
+    for (const member of replaced) await member.killAgent();
+    for (const member of replaced) {
+      upgraded.add(member.name);
+      member.start();
+    }
     await until('the new agent answers', async () => (await leader.api('/kornak/restore/status')).status === 200);
     rmSync(`${gate}/closed`, { force: true });
 

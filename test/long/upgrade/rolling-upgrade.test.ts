@@ -7,7 +7,7 @@ import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { until } from '../../../src/local/wait.ts';
 import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { prepareCluster } from '../../support/kornak-cluster.ts';
-import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-checkout.ts';
+import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease, PREVIOUS_RELEASE } from './released-checkout.ts';
 
 /** Exit code of an agent that leaves PostgreSQL running for its successor. */
 const REPLACE_ME = 75;
@@ -33,12 +33,11 @@ async function switchOver(cluster: Cluster, from: Member, to: Member): Promise<v
 const commandLine = (member: Member): Promise<string> => readFile(`/proc/${member.agentPid}/cmdline`, 'utf8');
 const startTime = (member: Member): Promise<unknown> => member.sql('select pg_postmaster_start_time()::text');
 
-test.for(['0.1.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'] as const)(
-  'a rolling upgrade from release %s loses no acknowledged commit',
+test.skipIf(!historyHasRelease(PREVIOUS_RELEASE))(
+  'a rolling upgrade from the previous release loses no acknowledged commit',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
-  async (version, { skip }) => {
-    skip(!historyHasRelease(version), `release ${version} is not in the git history`);
-    const release = await buildRelease(version);
+  async () => {
+    const release = await buildRelease(PREVIOUS_RELEASE);
     const upgraded = new Set<string>();
     const programOf = (name: string): string => join(upgraded.has(name) ? PACKAGE_ROOT : release, 'bin/kornak');
     const cluster = await prepareCluster({

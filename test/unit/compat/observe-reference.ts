@@ -23,15 +23,18 @@ function propertiesOf(document: JsonRecord, node: unknown): readonly string[] {
   return [...new Set([...own, ...below(Object.values(rest))])];
 }
 
-export function observeReference(checkout: string): Reference {
+/** Internal routes are not promised, so a release is recorded without them. */
+export function observeReference(checkout: string, { withInternal = false } = {}): Reference {
   const read = (path: string): string => readFileSync(join(checkout, path), 'utf8');
   const api = JSON.parse(read('openapi.json')) as { paths: Record<string, Record<string, JsonRecord>> };
   const clusterFile = JSON.parse(read('cluster.schema.json')) as JsonRecord;
   const routes = Object.entries(api.paths).flatMap(([path, methods]) =>
-    Object.entries(methods).flatMap(([method, { requestBody, ...rest }]) => [
-      [`the request of ${method.toUpperCase()} ${path}`, propertiesOf(api, requestBody)] as const,
-      [`the response of ${method.toUpperCase()} ${path}`, propertiesOf(api, rest)] as const,
-    ]),
+    Object.entries(methods)
+      .filter(([, operation]) => withInternal || operation['x-internal'] !== true)
+      .flatMap(([method, { requestBody, ...rest }]) => [
+        [`the request of ${method.toUpperCase()} ${path}`, propertiesOf(api, requestBody)] as const,
+        [`the response of ${method.toUpperCase()} ${path}`, propertiesOf(api, rest)] as const,
+      ]),
   );
   return {
     'the metrics': read('docs/reference/metrics.md').match(/(?<=^\| `)\w+/gm) ?? [],

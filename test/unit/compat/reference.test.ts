@@ -5,7 +5,7 @@ import { released } from './released.ts';
 
 /** What they reported can no longer happen. */
 const RETIRED_CODES = ['KN0058', 'KN0153', 'KN2108'];
-const now = observeReference(PACKAGE_ROOT);
+const now = observeReference(PACKAGE_ROOT, { withInternal: true });
 
 test('the JSON fields, metrics, error codes and cluster file settings of the previous release still exist', () => {
   const missing = Object.entries(released('reference') as Reference).flatMap(([part, names]) =>

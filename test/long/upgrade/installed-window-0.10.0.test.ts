@@ -1,3 +1,0 @@
-import { testStoppedWindow } from './stopped-window.ts';
-
-testStoppedWindow('0.10.0');
