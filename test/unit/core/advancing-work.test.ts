@@ -79,7 +79,7 @@ describe('a restarted voter waits for the position of a member', () => {
 
   test.each([
     ['that does not answer', 5_000, {}, {}],
-    ['whose older agent reports no progress', 30_000, { state: 'stopped' }, {}],
+    ['that runs Patroni, which reports no progress', 30_000, { state: 'stopped' }, {}],
     ['whose WAL check hangs', 30_000, checking(false), {}],
     ['whose WAL check advances', 300_000, checking(true), {}],
     ['that replays with connections open', 300_000, { ...checking(true), state: 'running', xlog: {} }, {}],

@@ -24,6 +24,7 @@ import {
   memory,
   NOW_MS,
   observation,
+  patroniMember,
   physicalSlot,
   primary,
   sender,
@@ -395,9 +396,9 @@ describe('the restart that loads a copy', () => {
     expect([decision.plan.publish.tags?.['nosync'], actions(decision)]).toEqual([true, []]);
   });
 
-  test('does not happen for a slot that has just appeared, is loaded, or that an older leader does not carry', () => {
-    const older = { members: [reporting('a'), member('b', { role: 'primary' }), loaded] };
-    for (const given of [{ mem: remembering({}) }, { slots: [feed()] }, { cluster: older }])
+  test('does not happen for a slot that has just appeared, is loaded, or that a Patroni leader does not carry', () => {
+    const underPatroni = { members: [reporting('a'), patroniMember('b', { role: 'primary' }), loaded] };
+    for (const given of [{ mem: remembering({}) }, { slots: [feed()] }, { cluster: underPatroni }])
       expect(actions(following(['c'], loaded, given))).toEqual([]);
   });
 });

@@ -32,7 +32,7 @@ type Case = [string, CollationMemory | undefined, CollationFindings, CollationCo
 
 test.each<Case>([
   ['an upgraded replica', before, on(NEW, OLD), under(OLD), 'standby'],
-  ['the same under an older agent', before, on(NEW, OLD), under(undefined), 'standby'],
+  ['the same under Patroni', before, on(NEW, OLD), under(undefined), 'standby'],
   ['a first index on text', unaffected, on(NEW, OLD, { isAffected: true }), under(OLD), 'standby'],
   ['the same after its primary has rebuilt it', unaffected, on(NEW, OLD), under(NEW), 'standby'],
   ['a closed primary, to record the versions', upgraded, on(NEW, OLD, NOTHING), ALONE, 'primary'],

@@ -100,7 +100,6 @@ describe('the successor of a leader that released the lock', () => {
   test.each<[string, Scene]>([
     ['it needs a quorum', { cluster: { sync: sync('b', ['a', 'c'], 1) } }],
     ['another member is ahead', { cluster: { sync: sync('b', ['a', 'c']), votes: [voteOf('c', 2000)] } }],
-    ['a member runs an older version', { cluster: { members: [...A_AND_B, member('c')] } }],
     ['a member runs Patroni', { cluster: { members: [...A_AND_B, patroniMember('c')] } }],
     ['the lock expired', { obs: { vacancy: { ...VACANCY, manner: 'expired' } } }],
     ['it has missed a term', { cluster: { term: { value: { name: 'c', timeline: 2 }, revision: 95 } } }],

@@ -28,8 +28,7 @@ import {
   view,
 } from '../../support/core-builders.ts';
 
-const CAN = ['pledge', 'guard', 'promise', 'revoke'];
-const kornak = { protocol: 1, can: CAN };
+const kornak = { protocol: 1, can: [] };
 
 const voter = (name: string, data: Partial<MemberData> = {}): Member => member(name, { kornak, ...data });
 
@@ -418,22 +417,6 @@ describe('a leader is suspected', () => {
     {
       name: 'F11: it has no term record',
       cluster: led({ term: { value: { name: 'a', timeline: 1 }, revision: 8 } }),
-    },
-    {
-      name: 'it runs an older version without revocation',
-      cluster: led({
-        members: [
-          voter('a'),
-          leaderOf({ kornak: { protocol: 1, can: ['pledge', 'guard'], synchronousCommit: 'on' } }),
-          voter('c'),
-        ],
-      }),
-    },
-    {
-      name: 'a synchronous standby runs an older version without revocation',
-      cluster: led({
-        members: [voter('a'), leaderOf(), voter('c', { kornak: { protocol: 1, can: ['pledge', 'guard'] } })],
-      }),
     },
     {
       name: 'F23: a synchronous standby is a Patroni member',

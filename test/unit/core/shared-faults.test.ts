@@ -34,6 +34,7 @@ import {
   memory,
   NOW_MS,
   observation,
+  patroniMember,
   peerStatus,
   primary,
   RELEASED,
@@ -130,7 +131,7 @@ const SHAREABLE = {
   'a refused login': unread(withServer(serving, { rejects: true })),
 };
 
-describe.for(Object.entries(SHAREABLE))('a primary with %s', ([, server]) => {
+describe.for(Object.entries(SHAREABLE))('a primary with %s', ([fault, server]) => {
   test('asks, and stays until a standby has passed that check', () => {
     const asking = lead(server, {});
     expect([stepsDown(asking), published(asking)?.successorCheck?.id]).toEqual([false, CHECK_ID]);
@@ -140,9 +141,11 @@ describe.for(Object.entries(SHAREABLE))('a primary with %s', ([, server]) => {
     );
   });
 
-  test('takes the member key of an older agent as its answer', () => {
-    expect(stepsDown(lead(server, { can: ['pledge'] }))).toBe(true);
-    expect(stepsDown(lead(server, { can: ['pledge'], unfit: 'failing' }))).toBe(false);
+  test('takes the member key of Patroni as its answer, but that shows no free space', () => {
+    const others = ['b', 'c'].map((name) => patroniMember(name, reporting(name, {}).data));
+    expect(stepsDown(lead(server, {}, { cluster: { members: [member('a', { role: 'primary' }), ...others] } }))).toBe(
+      fault !== 'a full disk',
+    );
   });
 
   test('needs as many answers as the election needs votes', () => {

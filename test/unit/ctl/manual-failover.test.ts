@@ -236,13 +236,13 @@ test.each([
 });
 
 test.each([
-  { program: 'kornakctl', can: ['async-candidate'], isAllowed: true },
-  { program: 'patronictl', can: ['async-candidate'], isAllowed: false },
-  { program: 'kornakctl', can: [], isAllowed: false },
+  { program: 'kornakctl', agent: 'Kornak', isAllowed: true },
+  { program: 'patronictl', agent: 'Kornak', isAllowed: false },
+  { program: 'kornakctl', agent: 'Patroni', isAllowed: false },
 ])(
-  '$program, with a leader that can $can, allows an asynchronous candidate: $isAllowed',
-  async ({ program, can, isAllowed }) => {
-    const leader = member(35430, 'primary', `,"kornak":${JSON.stringify({ protocol: 1, can })}`);
+  '$program, with a leader that runs $agent, allows an asynchronous candidate: $isAllowed',
+  async ({ program, agent, isAllowed }) => {
+    const leader = member(35430, 'primary', agent === 'Kornak' ? ',"kornak":{"protocol":1,"can":[]}' : '');
     const scenario: Scenario = {
       clusters: { batman: { ...SYNC, 'members/postgresql0': leader } },
       api: () => ({ kind: 'answered', status: 412, body: 'refused' }),

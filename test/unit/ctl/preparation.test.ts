@@ -63,7 +63,7 @@ test('the environment can turn the preparation off', async () => {
 });
 
 test.each([
-  ['an older leader', { 'members/postgresql0': member(35430, 'primary') }],
+  ['a Patroni leader', { 'members/postgresql0': member(35430, 'primary') }],
   [
     'an unfit leader',
     {

@@ -11,10 +11,9 @@ import { nextStep, type SwitchWrite } from '../../../src/core/cluster-switch/ste
 import { decodeCluster } from '../../../src/core/layout/decode-cluster.ts';
 import { keysFor } from '../../../src/core/layout/keys.ts';
 import { encodeMember } from '../../../src/core/layout/member-key.ts';
-import { SWITCH_CAPABILITY } from '../../../src/core/model/cluster-switch.ts';
 import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { switchToCluster } from '../../../src/ctl/commands/failover/to-cluster.ts';
-import { at, memberData } from '../../support/core-builders.ts';
+import { at, member, patroniMember } from '../../support/core-builders.ts';
 import { stepFor } from '../../../src/ctl/commands/operations/steps.ts';
 import { FakeClock, FakeStore } from '../../support/runtime-ports.ts';
 import { aSession } from '../ctl/a-session.ts';
@@ -38,7 +37,7 @@ class Site {
     this.store.write(KEYS.config, JSON.stringify(config));
     this.store.write(KEYS.initialize, '7');
     this.store.write(KEYS.leader, 'pg1');
-    this.join('pg1', [SWITCH_CAPABILITY], label);
+    this.join('pg1', member, label);
     const dcs = etcdDcs(this.store, 'service');
     const writeSwitch = (name: string, write: SwitchWrite): Promise<void> => {
       beforeWrite(write, this);
@@ -53,8 +52,8 @@ class Site {
     return decodeCluster([...this.store.keys.values()], this.store.revision, KEYS);
   }
 
-  join(name: string, can: readonly string[], host = name): void {
-    const data = memberData({ connUrl: `postgres://${host}:5432/postgres`, kornak: { protocol: 1, can } });
+  join(name: string, build = member, host = name): void {
+    const { data } = build(name, { connUrl: `postgres://${host}:5432/postgres` });
     this.store.write(KEYS.member(name), encodeMember(data));
   }
 
@@ -177,7 +176,7 @@ test.each(['lost answer, done', 'lost answer, not done'] as const)('continues af
 test.each<[string, (east: Site, west: Site) => unknown]>([
   ['a paused source', (east) => east.pause()],
   ['a paused target', (_, west) => west.pause()],
-  ['an older member', (_, west) => west.join('pg2', [])],
+  ['a Patroni member', (_, west) => west.join('pg2', patroniMember)],
   ['another system identifier', (_, west) => west.store.write(KEYS.initialize, '8')],
   ['a standby of another copy', (east) => (east.senders = [])],
   ['a target that does not catch up', (_, west) => Object.assign(west, { isStuck: true, lsn: 1 })],
@@ -197,7 +196,7 @@ test('does not demote if the reverse login fails', async () => {
 
 test.each<[string, (west: Site) => unknown]>([
   ['is paused', (west) => west.pause()],
-  ['gains an older member', (west) => west.join('pg2', [])],
+  ['gains a Patroni member', (west) => west.join('pg2', patroniMember)],
   ['never gets the last WAL', (west) => (west.isStuck = true)],
 ])('promotes the source again if the target %s', async (_, change) => {
   const { west, resume, primaries } = await killedAfter(3);
@@ -240,7 +239,7 @@ test('neither an abandoned target nor a wrong one lets the source be promoted', 
 
 test('after an asynchronous failover, waits for the former primary and takes its position', async () => {
   const { east, west } = await killedAfter(4);
-  east.join('pg2', [SWITCH_CAPABILITY]);
+  east.join('pg2');
   east.store.write(KEYS.leader, 'pg2');
   const pair = await readPair({ source: east.cluster, target: west.cluster });
   const [report, record] = [pair.source.reports.get('pg1'), east.view.clusterSwitch?.value];
