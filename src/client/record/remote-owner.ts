@@ -1,8 +1,5 @@
 // A record for a process that cannot reach etcd, such as `setup apply` on a laptop. A process on a node holds it.
-import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
-import { z } from 'zod';
-import { recordFromJson } from '../../core/layout/fields.ts';
 import type { TaskProgress } from '../../core/model/task.ts';
 import type { Hold } from '../../core/operations/holds.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
@@ -14,17 +11,6 @@ import type { Operations } from './operations.ts';
 
 /** After this long without a message, the holder takes the other side for dead. */
 const SILENCE_MS = 60_000;
-/** A local holder gets these together with the other side. If it died too, its record would block the next run until the lease expires. */
-const TERMINAL_SIGNALS = ['SIGINT', 'SIGHUP'] as const;
-
-const PROBLEM = z.object({ code: z.templateLiteral(['KN', z.number()]), message: z.string(), hint: z.string() });
-const PROGRESS = z.object({ phase: z.string(), fraction: z.number().optional() });
-const NAMES = z.array(z.string());
-const HOLD = z.object({ phase: z.string(), alerts: NAMES, member_alerts: NAMES, members: NAMES, limit_ms: z.number() });
-const MESSAGE = z.union([
-  z.object({ kind: z.enum(['progress', 'confirm']), progress: PROGRESS, hold: HOLD.optional() }),
-  z.object({ kind: z.literal('end'), problem: PROBLEM.optional() }),
-]);
 
 export type HolderMessage =
   | { readonly kind: 'progress' | 'confirm'; readonly progress: TaskProgress; readonly hold?: Hold | undefined }
@@ -86,32 +72,6 @@ export class RecordHolder {
     this.#gone.abort();
     operation.signal.throwIfAborted();
   }
-}
-
-/** For setup of the releases 0.3 and 0.4. The holder speaks first, and then answers each line of JSON once. */
-export async function holdRecord(
-  operations: Operations,
-  request: OperationRequest,
-  { input, output }: Pipes,
-): Promise<void> {
-  const answer = (fields: HolderAnswer): void => void output.write(`${JSON.stringify({ version: 1, ...fields })}\n`);
-  const ignore = (): void => undefined;
-  for (const name of TERMINAL_SIGNALS) process.on(name, ignore);
-  const holder = new RecordHolder(operations, request);
-  try {
-    answer(await holder.greeting);
-    const lines = createInterface({ input });
-    const close = (): void => lines.close();
-    void holder.ended.then(close, close);
-    for await (const line of lines) {
-      const { data } = MESSAGE.safeParse(recordFromJson(line));
-      if (data !== undefined) answer(await holder.send(data));
-    }
-    await holder.abandon();
-  } finally {
-    for (const name of TERMINAL_SIGNALS) process.off(name, ignore);
-  }
-  input.destroy();
 }
 
 /** Undefined if the work succeeds. An error without a problem is thrown. */

@@ -12,7 +12,7 @@ export interface AuditEntry {
   readonly member: string;
   readonly wallAt: string;
   readonly text: string;
-  /** Absent for a direct write to etcd, and in the entries of Kornak 0.2 and older. */
+  /** Absent for a direct write to etcd. */
   readonly request?: AuditedRequest;
   /** `from` is the client's address. `user` and `certificate` are authenticated. `claims` is the client's unverified identity. */
   readonly evidence: Readonly<Record<string, string>>;

@@ -72,11 +72,5 @@ export function unconfirmedProblem(action: LeaderAction, awaited: string): Probl
   return CTL_ERRORS.leaderUnconfirmed({ action, duration: durationText(LEADER_CHANGE_MS), awaited });
 }
 
-/** A leader with this capability understands `allow_async` in a switchover request. */
-export const ASYNC_CANDIDATE_CAPABILITY = 'async-candidate';
-
-/** The member has the routes below /kornak/cache. */
-export const PREPARATION_CAPABILITY = 'prepare';
-
 /** The kind of the event that a leader records when it stops without holding all of PgBouncer's clients. */
 export const HOLD_INCOMPLETE = 'routing.hold_incomplete';
