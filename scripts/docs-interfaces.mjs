@@ -9,24 +9,27 @@ import { FEATURES } from '../src/features/registry.ts';
 import { connectingPage } from './docs-connecting.mjs';
 import { metricsPage } from './docs-metrics.mjs';
 import { table } from './generated.mjs';
+import { isInternal, markInternal } from './internal-routes.mjs';
 
 const code = (text) => `\`${text}\``;
-const endpoints = [HEALTH_CHECK, ...CONTRACT.flatMap(documentedRoutes)].map((it) => [
-  code(`${it.method} ${it.path}`),
-  it.isUnsafe ? 'yes' : '',
-  Object.keys(answersOf(it)).join(' '),
-  it.doc.replaceAll('|', '\\|'),
-]);
+const agentRoutes = [HEALTH_CHECK, ...CONTRACT.flatMap(documentedRoutes)];
+const endpoints = agentRoutes
+  .filter((it) => !isInternal(it))
+  .map((it) => [
+    code(`${it.method} ${it.path}`),
+    it.isUnsafe ? 'yes' : '',
+    Object.keys(answersOf(it)).join(' '),
+    it.doc.replaceAll('|', '\\|'),
+  ]);
 const features = await Promise.all(Object.values(FEATURES).map((load) => load()));
 const below = (name, routes) => routes.map((route) => ({ ...route, path: `/kornak/${name}${route.path}` }));
 const featureRoutes = [
   ...features.flatMap(({ name, routes }) => below(name, routes)),
   ...below(':feature', TASK_ROUTES),
 ];
-const featureRows = featureRoutes.map(({ method, path, doc }) => [
-  code(`${method} ${path}`),
-  doc.replaceAll('|', '\\|'),
-]);
+const rowOf = ({ method, path, doc }) => [code(`${method} ${path}`), doc.replaceAll('|', '\|')];
+const featureRows = featureRoutes.filter((it) => !isInternal(it)).map(rowOf);
+const internalRows = [...agentRoutes, ...featureRoutes].filter(isInternal).map(rowOf);
 
 const rest = `# REST API
 
@@ -42,6 +45,12 @@ a task, which you poll until its ${code('state')} is no longer ${code('running')
 [openapi.json](../../openapi.json) describes each response and each task's result. A later version may add fields and enumeration values.
 
 ${table(['request', 'what'], featureRows)}
+
+## Internal routes
+
+Members call these on each other. They can change in any release, so do not use them. [openapi.json](../../openapi.json) marks them with ${code('x-internal')}.
+
+${table(['request', 'what'], internalRows)}
 
 ## Metrics
 
@@ -164,7 +173,7 @@ Completion: ${code('source <(kornakctl completion bash)')}, the same with ${code
 ${helpOf(ctlProgram({}))}`;
 
 export const INTERFACE_FILES = {
-  'openapi.json': `${JSON.stringify(openApiDocument(ownVersion(), featureRoutes), null, 2)}\n`,
+  'openapi.json': `${JSON.stringify(markInternal(openApiDocument(ownVersion(), featureRoutes)), null, 2)}\n`,
   'docs/reference/rest.md': rest,
   'docs/reference/kornakctl.md': ctl,
   'docs/reference/metrics.md': metricsPage(),

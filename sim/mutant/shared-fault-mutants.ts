@@ -24,7 +24,9 @@ function mutant(
 
 /** The leader takes its check for passed by every member. */
 function withoutChecks(observation: Observation, { askedCheck }: Memory): Observation {
-  return askedCheck === undefined ? observation : withChangedKeys(observation, () => ({ passedCheck: askedCheck.id }));
+  // A new check gets the current revision as its id.
+  const passedCheck = askedCheck?.id ?? known(observation.cluster)?.revision;
+  return passedCheck === undefined ? observation : withChangedKeys(observation, () => ({ passedCheck }));
 }
 
 function withoutVoters(observation: Observation): Observation {

@@ -281,11 +281,6 @@ export const BACKUP_ERRORS = {
   }),
 
   // Kept backups.
-  olderAgent: defineError({
-    code: 'KN0153',
-    message: 'the version of Kornak for {members} is older than 0.9, and would delete kept backups',
-    hint: 'use 0.9 or later on every member, as with "kornakctl setup update"; to go back, first remove the weekly, monthly and yearly retention, and release the kept backups',
-  }),
   nameInUse: defineRepositoryError({
     code: 'KN0154',
     message: 'backup {label} already has the name "{name}"',

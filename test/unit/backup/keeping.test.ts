@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { KEEPS_BACKUPS_CAPABILITY, keepingRefusals } from '../../../src/core/config-change/kept-backups.ts';
 import { untilOf } from '../../../src/features/backup/cli/keeping.ts';
 import { type Stored, withoutSurplus, withPeriodMarks } from '../../../src/features/backup/keeping/period-marks.ts';
 import { periodAt, periodEndMs } from '../../../src/features/backup/keeping/periods.ts';
@@ -8,7 +7,6 @@ import { coverageOf } from '../../../src/features/repository/coverage.ts';
 import { type Keeping, keepingFromText, keepingOf } from '../../../src/features/repository/marks.ts';
 import { settingsFor } from '../../../src/features/repository/settings.ts';
 import { requestOf } from '../../../src/features/restore/cli/flags.ts';
-import { member, patroniMember, view } from '../../support/core-builders.ts';
 import { aBackup, aCatalog, segments } from './a-catalog.ts';
 
 const keeping: Keeping = { version: 1, marks: [{ kind: 'name', name: 'audit', until: null }] };
@@ -69,12 +67,4 @@ test('--backup is the target only if there is no other', () => {
   expect(requestOf({ backup: 'audit' }, NOW, 'UTC')).toEqual({ target: { kind: 'backup', value: 'audit' } });
   expect(requestOf({ backup: 'audit', latest: true }, NOW, 'UTC')).toMatchObject({ backup: 'audit' });
   expect(() => requestOf({ backup: 'audit', timeline: '3' }, NOW, 'UTC')).toThrow('--timeline');
-});
-
-test('an older agent prevents the settings, and Patroni does not', () => {
-  const config = { kornak: { backup: { second: { retention: { yearly: '7' } } } } };
-  const current = member('a', { kornak: { protocol: 1, can: [KEEPS_BACKUPS_CAPABILITY] } });
-  expect(keepingRefusals(view({ members: [current, member('b')] }), config)).toHaveLength(1);
-  expect(keepingRefusals(view({ members: [current, member('b')] }), { ttl: 30 })).toEqual([]);
-  expect(keepingRefusals(view({ members: [current, patroniMember('b')] }), config)).toEqual([]);
 });

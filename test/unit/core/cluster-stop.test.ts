@@ -92,10 +92,7 @@ test.each<[string, Partial<ClusterView>]>([
   ['is a standby cluster', { config: configKey({ standby_cluster: { host: 'remote' } }) }],
   ['is paused', { config: configKey({ pause: true }) }],
   ['may have an unguarded primary', UNGUARDED],
-  [
-    'would not let this member lead',
-    { members: [able('b'), member('a', { ...able('a').data, tags: { nofailover: true } })] },
-  ],
+  ['would not let this member lead', { members: [member('b'), member('a', { tags: { nofailover: true } })] }],
 ])('a restore does not stop a cluster that %s', (_, more) => {
   expect(whyNotStoppable(cluster(more), RESTORE, undefined)).toBeDefined();
 });

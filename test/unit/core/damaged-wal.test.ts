@@ -22,6 +22,7 @@ import {
   view,
   voteOf,
 } from '../../support/core-builders.ts';
+import { LIMITS } from '../../../src/core/decide/context/limits.ts';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
@@ -505,8 +506,8 @@ describe('a replica with WAL that the leader lacks', () => {
 
   describe('on the same timeline', () => {
     const postgres = { ...standby(), isAheadOfPrimary: true } as const;
-    const ahead = (more: Partial<ClusterView>, obs: Partial<Observation> = {}): Decision =>
-      decide(observation({ cluster: view({ ...led, ...more }), postgres, ...obs }), memory());
+    const ahead = (more: Partial<ClusterView>, obs: Partial<Observation> = {}, mem: Partial<Memory> = {}): Decision =>
+      decide(observation({ cluster: view({ ...led, ...more }), postgres, ...obs }), memory(mem));
 
     test('refuses a restart, also without etcd', () => {
       const requests = [{ kind: 'restart', id: 1, wish: {} }] as const;
@@ -529,8 +530,9 @@ describe('a replica with WAL that the leader lacks', () => {
 
     test('leads only if an operator names it', () => {
       const vacant = { leader: undefined, history: view().history, votes: [voteOf('a', 1_000)] };
+      const waited = { candidateSinceMs: NOW_MS - LIMITS.successorFirstMs };
       const rules = [{}, forced('c'), forced('a')].map(
-        (request) => ahead({ ...vacant, ...request }, { vacancy: RELEASED }).rule,
+        (request) => ahead({ ...vacant, ...request }, { vacancy: RELEASED }, waited).rule,
       );
       expect(rules).toEqual(['K10', 'V62', 'V80']);
     });

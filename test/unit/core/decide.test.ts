@@ -447,7 +447,7 @@ describe('a member when another one is the leader', () => {
     {
       name: 'stops streaming from the old leader even before the new one serves',
       obs: observation({
-        postgres: standby({ upstream: { host: 'c', port: 5432 } }),
+        postgres: standby({ upstream: { host: 'c', port: 5432 }, receiverRuns: true }),
         cluster: view({ leader: leaderKey('b') }),
       }),
       rule: 'R20',

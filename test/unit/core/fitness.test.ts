@@ -38,7 +38,7 @@ import { ruleTable } from '../../support/rule-cases.ts';
 import { syncInput, syncMember, waiting } from '../../support/sync-input.ts';
 
 const STREAMING = { replicationState: 'streaming', xlogLocation: at(1000) } as const;
-const MATCHING = { ...STREAMING, kornak: { protocol: 1, can: [] } } as const;
+const MATCHING = { ...STREAMING, kornak: { protocol: 1, can: [], passedCheck: view().revision } } as const;
 const COLLATION = { kind: 'collation', detail: 'version 2, not 1' } as const;
 const MISMATCHED = { ...STREAMING, kornak: { ...MATCHING.kornak, concerns: [COLLATION] } } as const;
 const REFUSED = { purpose: 'replication', server: 'b', user: 'r', database: 'd', cause: 'role', detail: 'no' } as const;

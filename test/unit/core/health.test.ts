@@ -62,7 +62,7 @@ const settled: Partial<Memory> = {
   statusAtMs: NOW_MS,
 };
 const replica = { replicationState: 'streaming', xlogLocation: at(1000) } as const;
-const roomy = { protocol: 1, can: ['pledge', 'guard'], walFreeMiB: 400 };
+const roomy = { protocol: 1, can: [], walFreeMiB: 400, passedCheck: view().revision };
 const led = (b: Partial<MemberData> = replica, c: Partial<MemberData> = { state: 'stopped' }) =>
   view({
     leader: leaderKey('a'),
@@ -281,7 +281,12 @@ describe('a primary whose disk is full or read-only', () => {
     ['have no more free space', 3],
     ['have barely more free space', 40],
   ])('stays the leader if the others %s', (_, walFreeMiB) => {
-    const kornak = { protocol: 1, can: ['pledge'], ...(walFreeMiB === undefined ? {} : { walFreeMiB }) };
+    const kornak = {
+      protocol: 1,
+      can: [],
+      passedCheck: view().revision,
+      ...(walFreeMiB === undefined ? {} : { walFreeMiB }),
+    };
     const cluster = led({ ...replica, kornak });
     expect(decided(leading(sick(serving, storage('full', LONG_MS, 3)), {}, cluster))).toMatchObject({ rule: 'P90' });
   });

@@ -181,7 +181,7 @@ describe('a cluster without a leader', () => {
           votes: [voteOf('a', 1000), voteOf('c', 1000)],
         }),
       }),
-      rule: 'V60',
+      rule: 'V08',
       steps: [],
     },
   ]);

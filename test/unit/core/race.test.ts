@@ -1,5 +1,6 @@
 // Leader elections: the deciding rule and its explanation.
 import { describe, expect, test } from 'vitest';
+import { LIMITS } from '../../../src/core/decide/context/limits.ts';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { ClusterView, Tags } from '../../../src/core/model/cluster.ts';
 import type { Memory } from '../../../src/core/model/memory.ts';
@@ -26,6 +27,8 @@ import {
 const unwatched: Vacancy = { sinceMs: NOW_MS - 7_000, previous: undefined, manner: 'vanished' };
 const longAgo = { candidateSinceMs: NOW_MS - 7_000 };
 const MISSED = { value: { leader: 'b', candidate: 'a', scheduledAt: '2026-11-23T03:00:00+00:00' }, revision: 9 };
+/** Rule V08 no longer leaves a released lock to the successor. */
+const AFTER_HANDOVER = { candidateSinceMs: NOW_MS - LIMITS.successorFirstMs };
 const streaming = { status: 'streaming', upstream: undefined, slot: 'a', timeline: 1 };
 
 function self(tags: Tags): Observation['self'] {
@@ -323,6 +326,7 @@ describe('ineligible members', () => {
         sync: { value: syncOf('b', ['c']), revision: 30 },
         failover: { value: { leader: 'b' }, revision: 60 },
       },
+      mem: AFTER_HANDOVER,
       rule: 'V65',
       why: 'not one of the synchronous members (b, c)',
     },
@@ -732,11 +736,18 @@ describe('a member with all WAL, when a switchover request names another', () =>
       more,
       rule: 'V80',
     },
-    { name: 'waits if that one has all WAL too', cluster: { ...cluster, votes: both(1000, 1000) }, more, rule: 'V60' },
+    {
+      name: 'waits if that one has all WAL too',
+      cluster: { ...cluster, votes: both(1000, 1000) },
+      more,
+      mem: AFTER_HANDOVER,
+      rule: 'V60',
+    },
     {
       name: 'does not judge by a vote of an earlier term',
       cluster: { ...cluster, votes: outdated },
       more,
+      mem: AFTER_HANDOVER,
       rule: 'V60',
     },
   ]);

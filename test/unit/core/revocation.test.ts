@@ -704,8 +704,8 @@ describe('the leader', () => {
     expect(leading({}, explicit).plan.verdict).toMatchObject({ everyMs: 1_000 });
     const unsynced = { ...explicit, sync: { value: syncOf(undefined), revision: 0 } };
     expect(leading({}, unsynced).plan.verdict).toEqual({ kind: 'renew' });
-    const old = { ...explicit, members: [member('b'), member('c')] };
-    expect(leading({}, old).plan.verdict).toEqual({ kind: 'renew' });
+    const besidePatroni = { ...explicit, members: [ofPatroni('b', 'replica'), ofPatroni('c', 'replica')] };
+    expect(leading({}, besidePatroni).plan.verdict).toEqual({ kind: 'renew' });
   });
 
   test('publishes synchronous_commit and its support for revocation', () => {

@@ -217,9 +217,9 @@ describe('a replica', () => {
   test('drops nothing before the new leader has promoted (known failure 28)', () => {
     const slots = ['b', 'c', 'x'].map((name) => physicalSlot(name, { hasXmin: true }));
     const promoting = members({ b: { role: 'replica' } });
-    expect(following({ standby: { slots, upstream: undefined, receiverRuns: false }, members: promoting }).rule).toBe(
-      'R90',
-    );
+    const waiting = { standby: { slots, upstream: undefined, receiverRuns: false }, members: promoting };
+    const later = { ...settled, termSeen: { revision: view().term.revision, sinceMs: NOW_MS - 1_000 } };
+    expect([following(waiting).rule, following(waiting, later).rule]).toEqual(['R18', 'R90']);
     expect(steps(following({ standby: { slots } }))).toEqual(['dropSlot', 'dropSlot', 'dropSlot']);
   });
 

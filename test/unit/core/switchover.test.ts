@@ -17,6 +17,7 @@ import {
   memory,
   NOW_MS,
   observation,
+  patroniMember,
   peerStatus,
   postgres,
   primary,
@@ -642,7 +643,9 @@ describe('the candidate of a switchover', () => {
 describe('while a switchover is prepared', () => {
   const request = { ...away, candidate: 'b' };
   const job = { ...stopJob, job: { kind: 'checkpoint' } } as const;
-  const bound = { members: [member('a'), member('b', { kornak: { protocol: 1, can: [], bound: true } })] };
+  const bound = {
+    members: [member('a'), member('b', { kornak: { protocol: 1, can: [], bound: true } }), patroniMember('c')],
+  };
   const ruleOf = (one: Partial<Case>) => run({ name: '', rule: '', request, ...one }).rule;
 
   test('the candidate is asked again if its answer expires during the checkpoint', () => {
@@ -660,7 +663,7 @@ describe('while a switchover is prepared', () => {
     expect(ruleOf({ more: { postgres: behind } })).toBe('S30');
   });
 
-  test('the leader keeps serving, for a limited time, until a newly started candidate may lead', () => {
+  test('beside Patroni, the leader keeps serving for a limited time, until a newly started candidate may lead', () => {
     expect(ruleOf({ cluster: bound })).toMatch(/^P/);
     expect(ruleOf({ cluster: bound, mem: { checkpointedFor: { revision: 60, sinceMs: NOW_MS - 61_000 } } })).toBe(
       'S40',

@@ -87,7 +87,10 @@ describe('--pending right after a change', () => {
   const BOTH = ['Success: restart on member postgresql0', 'Success: restart on member postgresql1'];
 
   test('waits for a member that tests /config, and whose restart shows a moment later', async () => {
-    const open = changing((s) => ({ key: own(s < 20 ? OLD : NEW) + (s < 21 ? '' : ',"pending_restart":true') }));
+    const open = changing((s) => ({
+      key: own(s < 20 ? OLD : NEW) + (s < 21 ? '' : ',"pending_restart":true'),
+      status: { kornak: { testing_settings: s >= 20 && s < 21 } },
+    }));
     expect(await restart(PENDING, open)).toBe(0);
     expect(said(open)).toEqual(BOTH);
   });

@@ -12,7 +12,7 @@ test.each([
   ['monitor', '/logs?after=e30', undefined, 400, 'after'],
   ['alerts', '/silences', { alert: 'all', seconds: 0 }, 400, 'duration'],
   ['alerts', '/test', { channel: 1 }, 400, 'channel'],
-  ['alerts', '/forget', {}, 409, 'member'],
+  ['alerts', '/forget', {}, 400, 'member'],
   ['admin', '/access', { change: { kind: 'drop-user' } }, 409, 'change.name'],
   ['admin', '/rotation/1/forget', { phase: 'switching' }, 409, 'phase'],
 ] as const)(

@@ -18,9 +18,9 @@ const CALL_MS = 8_000;
 export async function checkSource(leader: Member, client: Pick<Client, 'callApi'>): Promise<SourceCheck> {
   const { reply, body: servers } = await callAgent(client, leader, 'GET /kornak/source', { budgetMs: CALL_MS });
   if (servers === undefined) {
-    // Patroni and older agents treat an unknown path as a health check, and return their status.
-    const isOlder = reply.kind === 'answered' && reply.code === undefined && reply.status === 503;
-    const detail = isOlder ? 'it runs Patroni or an older version of Kornak' : failureDetail(reply);
+    // Patroni treats an unknown path as a health check, and returns its status.
+    const isPatroni = reply.kind === 'answered' && reply.code === undefined && reply.status === 503;
+    const detail = isPatroni ? 'it runs Patroni' : failureDetail(reply);
     return { kind: 'unknown', why: `${leader.name} could not check it: ${detail}` };
   }
   if (servers.length === 0) return { kind: 'unknown', why: 'standby_cluster names no host' };

@@ -68,7 +68,7 @@ describe('the lock is left to others for a limited time', () => {
 
   test('if another member is named', () => {
     const ruleAfter = (ms: number) => decided({ ...withC(900), ...named('c') }, {}, waited(ms)).rule;
-    expect([0, LIMITS.namedCandidateWaitMs].map(ruleAfter)).toEqual(['V60', 'V80']);
+    expect([0, LIMITS.successorFirstMs, LIMITS.namedCandidateWaitMs].map(ruleAfter)).toEqual(['V08', 'V60', 'V80']);
   });
 
   test('if another member has more WAL', () => {
