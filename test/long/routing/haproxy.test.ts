@@ -15,9 +15,9 @@ import { member, view } from '../../support/core-builders.ts';
 import { NEEDS_PROXIES } from '../../support/routing.ts';
 import { asNobody, DriverRig, listening } from './driver-rig.ts';
 
-function nameBehind(port: number): Promise<string> {
+function nameBehind(port: number, localAddress = '127.0.0.1'): Promise<string> {
   return new Promise((resolve) => {
-    const socket = connect(port, '127.0.0.1').setEncoding('utf8');
+    const socket = connect({ port, host: '127.0.0.1', localAddress }).setEncoding('utf8');
     socket
       .on('data', resolve)
       .on('error', () => resolve(''))
@@ -102,6 +102,18 @@ describe.skipIf(NEEDS_PROXIES[0])('HAProxy', () => {
       expect(new Set(names)).toEqual(new Set([name]));
       truth.lagging.push(name);
     }
+  });
+
+  test("sends one machine's reads and cancel requests to one replica, and spreads the machines, also to an added one", async () => {
+    const { rig, mock, a, b, driver, readPort } = await setUp();
+    rig.show([a, b, await mock('c')]);
+    await until('both replicas get reads', async () => (await driver.sync()).readsFrom?.join() === 'b,c');
+    const reached: string[] = [];
+    for (let machine = 1; machine <= 20; machine += 1) {
+      const names = await Promise.all(Array.from({ length: 4 }, () => nameBehind(readPort, `127.0.1.${machine}`)));
+      reached.push([...new Set(names)].join());
+    }
+    expect(new Set(reached)).toEqual(new Set(['b', 'c']));
   });
 
   test('switches with one sync, before any check has run', async () => {

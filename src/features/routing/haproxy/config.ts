@@ -212,7 +212,9 @@ function backends(options: HaproxyOptions): readonly (readonly string[])[] {
     }).toString();
     return [
       `backend ${name}`,
-      'balance leastconn',
+      '# A request to cancel a query is a new connection, and must reach the same replica. Only a consistent hash lets the router add servers.',
+      'balance source',
+      'hash-type consistent',
       ...['connect', 'check'].map((kind) => `timeout ${kind} ${TIMEOUT_MS / 1000}s`),
       `retries ${Math.ceil(toleratedSilenceMs(pauseToleranceMs) / TIMEOUT_MS)}`,
       'option redispatch 1',
