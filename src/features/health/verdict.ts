@@ -87,7 +87,7 @@ function isRemoved(member: string, snapshot: Snapshot): boolean {
   return !missing.includes(member) && !members.some(({ name }) => name === member);
 }
 
-function urgencyOf({ alert }: Subject): number {
+export function urgencyOf({ alert }: Subject): number {
   const { severity, hurtsClients = false } = CONDITIONS[alert];
   return 2 * severityRank(severity) + Number(hurtsClients);
 }

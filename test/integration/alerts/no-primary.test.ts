@@ -51,5 +51,5 @@ test('"no primary" is sent without etcd, and another member resolves it after th
   expect(await cluster.findPrimary()).toBeDefined();
   expect(new Set(outage('firing').map(({ id }) => id))).toEqual(new Set([firing.id]));
   await until('PagerDuty has no open incident', () => pagerDuty.incidents.every(({ isOpen }) => !isOpen));
-  expect(pagerDuty.incidents.filter(({ key }) => key === `kornak-${firing.id}`)).toHaveLength(1);
+  expect(pagerDuty.incidents.map(({ key }) => key)).toEqual([`kornak-${firing.id}`]);
 });

@@ -2,7 +2,7 @@
 // Conversations are derived from the ledger, so any member can continue one, and nothing more is stored.
 import { CONDITIONS } from '../../health/catalog.ts';
 import type { Subject } from '../../health/verdict.ts';
-import { type Incident, type Ledger, STAGE } from './ledger.ts';
+import { type Incident, type Ledger, RELATED_MS, STAGE } from './ledger.ts';
 import { type QueuedNotification, withSent } from './queue.ts';
 import { isActive } from './transitions.ts';
 
@@ -15,8 +15,6 @@ export interface Digest {
   readonly incidents: readonly Incident[];
 }
 
-/** Alerts that begin or end this close to each other belong together. */
-const RELATED_MS = 120_000;
 /** A first warning, and any failover, waits this long for the alerts that come with it. */
 const FIRST_MS = 30_000;
 /** A lost machine's alerts are spread over the 30 s until its keys expire, plus their `delay`. */

@@ -11,6 +11,8 @@ const INCIDENTS_MAX = 200;
 export const SILENCES_MAX = 100;
 /** Notifications that could not be delivered within this time after the end of their incident are dropped. */
 export const DELIVERY_MS = 86_400_000;
+/** Alerts that begin or end this close to each other belong together. */
+export const RELATED_MS = 120_000;
 export const REMINDER_INTERVAL_MS = 86_400_000;
 const REMINDERS_MAX = 100;
 

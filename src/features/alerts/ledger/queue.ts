@@ -1,8 +1,9 @@
 // The notifications that a channel is owed. The queue is derived from the ledger, so it is bounded and shared with it.
+import type { ChannelSettings } from '../../../config/features/alert-channels.ts';
 import { CONDITIONS, severityRank } from '../../health/catalog.ts';
 import type { Severity } from '../../health/condition.ts';
-import type { Subject, Verdict } from '../../health/verdict.ts';
-import { DELIVERY_MS, type Incident, type Ledger, STAGE } from './ledger.ts';
+import { type Subject, urgencyOf, type Verdict } from '../../health/verdict.ts';
+import { DELIVERY_MS, type Incident, type Ledger, RELATED_MS, STAGE } from './ledger.ts';
 import { isActive, isOutage } from './transitions.ts';
 
 export interface QueuedNotification {
@@ -12,10 +13,14 @@ export interface QueuedNotification {
 
 export interface Subscriber {
   readonly id: string;
+  readonly type?: ChannelSettings['type'];
   readonly minSeverity: Severity;
   /** The channel is failing, and has nothing left to retry. It gets `channel_failing` at any severity, or its recovery would go unnoticed. */
   readonly needsRetry?: boolean;
 }
+
+/** The alerts of one problem do not end at the same moment. */
+const ENDING_MS = 60_000;
 
 export function isSilenced({ silences }: Ledger, subject: Subject, nowMs: number): boolean {
   // In a planned outage, the last member to stop sees itself as isolated.
@@ -39,11 +44,31 @@ export function isMachineSilenced(ledger: Ledger, subject: Subject, { details }:
 /** Queues the active alerts that a channel has not had yet. Returns `ledger` itself if there are none. */
 export function withQueued(ledger: Ledger, channels: readonly Subscriber[], nowMs: number): Ledger {
   let result = ledger;
-  for (const incident of ledger.incidents.filter((each) => isActive(each) && !isSilenced(ledger, each, nowMs)))
-    for (const channel of channels)
-      if (incident.stages[channel.id] === undefined && subscribes(channel, incident))
+  const active = ledger.incidents.filter((each) => isActive(each) && !isSilenced(ledger, each, nowMs));
+  for (const incident of active.toSorted((a, b) => urgencyOf(b) - urgencyOf(a) || a.startedMs - b.startedMs))
+    for (const channel of channels) {
+      const isOwed = incident.stages[channel.id] === undefined && subscribes(channel, incident);
+      if (isOwed && !(channel.type === 'pagerduty' && isPagedFor(result, incident, channel.id, nowMs)))
         result = withStage(result, incident.id, channel.id, STAGE.queued);
+    }
   return result;
+}
+
+/**
+ * Whether the channel has an incident for the same problem: an alert that began at about the same time, and is at least as urgent.
+ * The time decides and not the cause, because an incident that someone has acknowledged must not hide an outage hours later.
+ */
+function isPagedFor({ incidents }: Ledger, incident: Incident, channel: string, nowMs: number): boolean {
+  const lasts = ({ resolvedMs }: Incident): boolean =>
+    resolvedMs === undefined || (incident.startedMs < resolvedMs && Math.abs(nowMs - resolvedMs) < ENDING_MS);
+  return incidents.some(
+    (other) =>
+      other.stages[channel] !== undefined &&
+      CONDITIONS[other.alert].isSentOnce !== true &&
+      urgencyOf(other) >= urgencyOf(incident) &&
+      Math.abs(other.startedMs - incident.startedMs) <= RELATED_MS &&
+      lasts(other),
+  );
 }
 
 export function subscribes({ minSeverity, needsRetry = false }: Subscriber, subject: Subject): boolean {

@@ -1,0 +1,48 @@
+// Which alerts open an incident at PagerDuty.
+import { expect, test } from 'vitest';
+import { type Incident, STAGE } from '../../../src/features/alerts/ledger/ledger.ts';
+import { withQueued } from '../../../src/features/alerts/ledger/queue.ts';
+import { incident, ledger } from '../../support/alert-builders.ts';
+
+const SENT = { c: STAGE.firingSent };
+
+const alert = (name: Incident['alert'], startedS: number, more: Partial<Incident> = {}): Incident =>
+  incident({ id: name, alert: name, member: '', startedMs: 1_000 * startedS, stages: {}, ...more });
+
+function queued(incidents: readonly Incident[], nowS: number, type: 'pagerduty' | 'webhook' = 'pagerduty'): string[] {
+  const result = withQueued(ledger({ incidents }), [{ id: 'c', type, minSeverity: 'critical' }], 1_000 * nowS);
+  return result.incidents.filter(({ stages }) => stages['c'] === STAGE.queued).map(({ id }) => id);
+}
+
+test('alerts that begin together open one incident, for the most urgent of them', () => {
+  const alerts = [alert('etcd_unreachable', 0), alert('no_primary', 10), alert('writes_failing', 11)];
+  expect(queued(alerts, 20)).toEqual(['no_primary']);
+  expect(queued(alerts, 20, 'webhook')).toHaveLength(3);
+});
+
+test('a cause that fires after its consequence opens none', () => {
+  expect(queued([alert('writes_failing', 1, { stages: SENT }), alert('proxy_failing', 0)], 15)).toEqual([]);
+});
+
+test('a more urgent alert opens its own, and so does one that begins much later', () => {
+  expect(queued([alert('disk_full', 0, { stages: SENT }), alert('no_primary', 60)], 65)).toEqual(['no_primary']);
+  expect(queued([alert('proxy_failing', 0, { stages: SENT }), alert('no_primary', 121)], 126)).toEqual(['no_primary']);
+});
+
+test('an alert that outlasts the first opens its own after a minute, and one that begins after its end at once', () => {
+  const ended = alert('no_primary', 0, { stages: SENT, resolvedMs: 30_000 });
+  expect(queued([ended, alert('etcd_unreachable', 0)], 89)).toEqual([]);
+  expect(queued([ended, alert('etcd_unreachable', 0)], 90)).toEqual(['etcd_unreachable']);
+  expect(queued([ended, alert('commits_blocked', 31)], 46)).toEqual(['commits_blocked']);
+});
+
+test('a silenced alert stands for no other', () => {
+  const silences = [{ id: 's', alert: 'no_primary', member: '', reason: '', endsMs: 99_000, keepMs: 99_000 }];
+  const incidents = [alert('no_primary', 0), alert('disk_full', 0)];
+  const result = withQueued(
+    ledger({ incidents, silences }),
+    [{ id: 'c', type: 'pagerduty', minSeverity: 'critical' }],
+    0,
+  );
+  expect(result.incidents.map(({ stages }) => stages)).toEqual([{}, { c: STAGE.queued }]);
+});
