@@ -53,8 +53,14 @@ export function markStatements(job: Job): readonly string[] {
   return isStagingCopy(job) ? [commentStatement(job, marksOf(job, job.request.mask !== undefined)[0])] : [];
 }
 
+/** A file does not show whether it is restored as a copy, or to take its original's place. */
 export function unmaskedNotes(job: Job): readonly string[] {
-  return isStagingCopy(job) && job.request.mask === undefined
+  if (job.request.mask !== undefined) return [];
+  if (job.source.stored === undefined)
+    return [
+      'the database is not masked, so its users can read any production data that the file has; for a staging copy, see --mask',
+    ];
+  return isStagingCopy(job)
     ? [`the copy is not masked, so its users can read the production data of "${job.source.database}"; see --mask`]
     : [];
 }

@@ -33,7 +33,7 @@ import { sealCopy } from './mask/seal.ts';
 import { statementsOf } from './mask/statements.ts';
 import { restoredName } from './names.ts';
 import { restoreOwned } from './owned.ts';
-import { dropReplaced } from './refresh.ts';
+import { dropReplaced, unmaskedNotes } from './refresh.ts';
 import { SESSION } from './replace-role.ts';
 import { type DumpRestoreRequest, withPlainName } from './request.ts';
 import { releaseOutcome } from './returned-roles.ts';
@@ -226,6 +226,7 @@ async function loadDatabase(job: Job): Promise<Restored> {
     unfinished: loaded.unfinished,
     doubts: loaded.doubts,
     notes: [
+      ...unmaskedNotes(job),
       ...(await restoreScheduler({ ...job, access })),
       ...owners,
       ...new Set([...loaded.notes, ...notes]),

@@ -150,3 +150,15 @@ test("a copy with the original's owner, or from a script that fills its views, i
   expect(await leaksTo('postgres', 'scripted')).toEqual([]);
   expect(await as('stage', 'scripted', 'select count(*) as value from names')).toBe('200');
 });
+
+test("every unmasked copy says that it has production's data", async () => {
+  const { server, restore, request } = await start(15);
+  const file = `${server.dir}/shop.sql`;
+  writeFileSync(file, 'create table public.customers (name text);\n');
+  const copies = [
+    { dump: request.dump, database: 'shop', as: 'same_owner' },
+    { file, as: 'from_file' },
+    { file, as: 'owned_from_file', owner: 'stage' },
+  ];
+  for (const copy of copies) expect((await restore(copy)).notes?.join()).toMatch(/not masked.*production data/);
+});

@@ -99,7 +99,11 @@ test.skipIf(!extensionsOf(15).includes('pg_cron'))(
 
     const { notes } = await restore({ as: 'copy' });
 
-    expect(notes).toEqual([expect.stringContaining('cron.database_name'), expect.stringContaining('VIEW public jobs')]);
+    expect(notes).toEqual([
+      expect.stringContaining('not masked'),
+      expect.stringContaining('cron.database_name'),
+      expect.stringContaining('VIEW public jobs'),
+    ]);
     expect(await contentsOf(server, 'copy')).toMatchObject({
       relations,
       extensions: extensions?.filter((name) => name !== '(pg_cron)'),
