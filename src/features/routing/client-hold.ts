@@ -6,7 +6,7 @@ import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
-import type { FeatureContext, HeldKey } from '../feature.ts';
+import type { FeatureContext, HeldKey, LocalMember } from '../feature.ts';
 import { type Hold, proxyName, registeredProxies, VERSION } from './records.ts';
 import type { ProxyStatus } from './status.ts';
 
@@ -23,6 +23,13 @@ const LOGINS_MS = 500;
 const TOTAL_MS = 23_000;
 /** A PgBouncer's router starts a process to prepare, so it gets this many times as long as an HAProxy's. */
 const POOLER_PATIENCE = 3;
+/** A router may have paused late, so a transaction that it waits for can be younger than the drain. */
+const LONG_TRANSACTION_MS = 1_000;
+const SQL_MS = 1_000;
+/** A failed transaction has no xact_start, so it counts at any age. A session with track_activities off has no state_change either. */
+const LONG_TRANSACTIONS = `select from pg_stat_activity
+  where backend_type = 'client backend' and pid <> pg_backend_pid() and state is distinct from 'idle'
+    and (state ~ 'aborted' or coalesce(xact_start, state_change, backend_start) < now() - $1 * interval '1 ms') limit 1`;
 
 export class ClientHold {
   readonly #context: FeatureContext<'routing'>;
@@ -82,11 +89,13 @@ export class ClientHold {
       proxies.filter((proxy) => answerOf(proxy, hold) === state).map(proxyName);
     if (namesIn('draining').length > 0) {
       const values = { proxies: namesIn('draining').join(', '), seconds: drainMs / 1_000 };
-      if (mayCancel) {
+      if (mayCancel && (await mayHaveLongTransaction(this.#context.member, drainMs))) {
         await this.end();
         throw new KornakError(ROUTING_ERRORS.notDrained(values));
       }
-      this.#warn(ROUTING_ERRORS.closingTransactions(values));
+      this.#warn(
+        mayCancel ? ROUTING_ERRORS.closingKeptConnections(values) : ROUTING_ERRORS.closingTransactions(values),
+      );
     }
     for (const proxy of proxies.filter((it) => (answerOf(it, hold) ?? 'failed') === 'failed')) {
       const reason = proxy.problem?.message ?? 'its router did not answer';
@@ -158,6 +167,18 @@ export class ClientHold {
   #warn(problem: Problem): void {
     this.#context.publish({ kind: HOLD_INCOMPLETE, level: 'WARNING', text: problem.message, problem });
   }
+}
+
+/**
+ * PgBouncer 1.21 to 1.25 never releases the server connection of a failed COPY (pgbouncer/pgbouncer#1471), so its pause can wait
+ * although no transaction is open. True if PostgreSQL does not answer.
+ */
+async function mayHaveLongTransaction(member: LocalMember | undefined, drainMs: number): Promise<boolean> {
+  const ageMs = Math.min(LONG_TRANSACTION_MS, drainMs / 2);
+  const rows = await member
+    ?.sql({ timeoutMs: SQL_MS }, (query) => query(LONG_TRANSACTIONS, [ageMs]))
+    .catch(() => undefined);
+  return rows?.length !== 0;
 }
 
 function prepareLimitMs(drainMs: number): number {

@@ -1,5 +1,7 @@
 // Planned stops of the primary behind real proxies, and what happens when something goes wrong during one.
+import { readFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { AdminConsole } from '../../../src/features/routing/pgbouncer/console.ts';
 import type { Proxies } from '../../../src/local/proxy/proxies.ts';
 import { newClient } from '../../../src/local/writer/session.ts';
 import { LONG_LEASE, shareCluster, startMembers } from '../../support/cluster-fixtures.ts';
@@ -73,6 +75,23 @@ describe.skipIf(NEEDS_PROXIES[0])('a cluster behind HAProxy and PgBouncer', () =
     await expect(transaction.query('select 1')).rejects.toThrow();
     await clients.served();
     expect(clients.failures).toEqual([]);
+  });
+
+  test('a server connection that PgBouncer keeps without a transaction does not cancel a switchover', async () => {
+    await configure({ drain_timeout: 2 });
+    const proxies = await started('kept');
+    // Session mode does on every version what a failed COPY does on some.
+    const [, username = '', , password] = readFileSync(proxies.authFile, 'utf8').split('"');
+    const admin = await AdminConsole.open({ ...proxies.target('pgbouncer'), username, password });
+    await admin.query("SET pool_mode = 'session'").finally(() => admin.close());
+    const client = await openTransaction(proxies);
+    await client.query('select 1 / 0').catch(() => undefined);
+    const leader = await cluster.healthy();
+    await expect(switchOver(cluster)).rejects.toThrow('503 Switchover failed');
+
+    await client.query('rollback');
+    expect(await switchOver(cluster)).not.toBe(leader);
+    expect(await leader.log()).toContain('KN0468');
   });
 
   test.each([false, true])(
