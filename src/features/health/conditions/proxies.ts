@@ -77,6 +77,19 @@ export const PROXY_CONDITIONS = {
     hint: 'run "kornakctl pgbouncer reconnect", and move the program that takes the lock to the session port',
     detect: eachMember(({ inspection }, { cluster }) => inspection?.pooled_locks?.map((it) => leftLock(it, cluster))),
   },
+  pooled_statement_outdated: {
+    title: 'outdated prepared statement in the pool',
+    severity: 'warning',
+    about: 'member',
+    quiet: 'covered',
+    coveredBy: ['requests_failing', 'always_failing'],
+    hint: 'run "kornakctl pgbouncer reconnect"',
+    hurtsClients: true,
+    detect: eachMember(({ facts }, { cluster, routing }) => {
+      const isPooled = routing?.proxies.some(({ kind }) => kind === 'pgbouncer') === true;
+      return facts && (isPooled && facts.trends?.has_outdated_statements === true ? [outdatedStatement(cluster)] : []);
+    }),
+  },
   pooled_login_denied: {
     title: 'pooled login lacks CONNECT',
     severity: 'warning',
@@ -205,6 +218,18 @@ function leftLock({ key, pid, user, database, router }: PooledLock, cluster: str
       'until that connection closes, a migration or a job that needs the lock waits or fails, on every port',
     ],
     fix: 'Unless the program that took the lock is still running, free it by replacing the pooled connections. No client is disconnected. Then give that program the session port.',
+    commands: [ctl('pgbouncer', 'reconnect', cluster)],
+  };
+}
+
+function outdatedStatement(cluster: string): Symptom {
+  return {
+    summary: 'statements have failed within the last minute with "cached plan must not change result type"',
+    evidence: [
+      'a migration has changed the columns that a prepared statement returns',
+      'PgBouncer shares that statement with new clients, so a restart of the application does not help',
+    ],
+    fix: 'Replace the pooled connections. No client is disconnected. If the application uses the session port, restart it instead.',
     commands: [ctl('pgbouncer', 'reconnect', cluster)],
   };
 }

@@ -7,6 +7,7 @@ import { deadlineIn, pause } from '../../../system/deadline.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { CURRENT_TRENDS, type Trends } from '../../health/facts/trends.ts';
 import { errorText } from '../../query.ts';
+import { detailKey } from '../details.ts';
 import { StatementDescriber } from '../explain/next-step.ts';
 import { rounded, sum } from '../series.ts';
 import { Directory } from '../store/directory.ts';
@@ -21,6 +22,7 @@ import { SpaceKeeper } from './space.ts';
 const TREND_MINUTES = 15;
 /** Samples come this long after a full second, so that a timer that fires early does not cause two. */
 const OFFSET_MS = 50;
+const OUTDATED_STATEMENT = detailKey('schema', 'cached plan must not change result type');
 
 export class Recorder {
   readonly store: HistoryStore;
@@ -33,6 +35,7 @@ export class Recorder {
   #saving: Promise<void> | undefined;
   #saveError: string | undefined;
   #minutes: Trends['minutes'] = [];
+  #outdatedAt = -Infinity;
   readonly #thisMinute: Slice[] = [];
 
   constructor(context: FeatureContext<'history'>, member: LocalMember) {
@@ -106,7 +109,13 @@ export class Recorder {
     this.#saving ??= this.#save(slice.at + SLICE_MS).finally(() => (this.#saving = undefined));
     if (this.#thisMinute.push(slice) === MINUTE_MS / SLICE_MS)
       this.#minutes = [...this.#minutes, minuteOf(this.#thisMinute.splice(0))].slice(-TREND_MINUTES);
-    this.#publish({ minutes: this.#minutes, cores: slice.cores, growth: this.space.growth });
+    if (slice.is_leader && slice.details?.messages?.[OUTDATED_STATEMENT] !== undefined) this.#outdatedAt = slice.at;
+    this.#publish({
+      minutes: this.#minutes,
+      cores: slice.cores,
+      growth: this.space.growth,
+      has_outdated_statements: slice.at - this.#outdatedAt < MINUTE_MS || undefined,
+    });
   }
 
   #publish(news: Partial<Trends>): void {
