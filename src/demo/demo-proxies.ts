@@ -24,7 +24,7 @@ export interface DemoProxiesOptions {
 const FIRST_WRITE_WITHIN_MS = 10_000;
 const WITHOUT = 'clients connect to the members directly, and see errors during a switchover';
 
-/** It exists while the proxies run, and tells the dashboard their ports. */
+/** It exists while the proxies run, and tells the dashboard and `kornakctl connect` their ports. */
 export function endpointsFileOf(home: string): string {
   return join(home, 'endpoints.json');
 }

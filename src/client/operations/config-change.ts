@@ -186,10 +186,16 @@ function hasFailed({ checks }: Trial): boolean {
   return checks.some(({ outcome }) => outcome === 'refused' || outcome === 'corrected');
 }
 
+/** A member reports what it would run with instead of a value. Such a change is refused, so nothing is corrected. */
+function asRefused(check: Trial['checks'][number]): Trial['checks'][number] {
+  if (check.outcome !== 'corrected') return check;
+  return { ...check, outcome: 'refused', text: check.text?.replace(/; (left out|ignored|[^;]* is used)$/, '') };
+}
+
 function trialReport({ name, checks, whySkipped }: Trial): readonly string[] {
-  const lines = checks.map(({ means = '', outcome = '', text = '' }) =>
-    `  ${means.padEnd(14)} ${outcome.padEnd(10)} ${text}`.trimEnd(),
-  );
+  const lines = checks
+    .map(asRefused)
+    .map(({ means = '', outcome = '', text = '' }) => `  ${means.padEnd(14)} ${outcome.padEnd(10)} ${text}`.trimEnd());
   return [
     `Validating the change on ${name}:`,
     ...(whySkipped === undefined ? lines : [`Validation skipped: ${whySkipped}`]),

@@ -10,7 +10,7 @@ import type { DashboardSource } from './source.ts';
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 export async function requestedRecipe(
-  source: Pick<DashboardSource, 'cluster' | 'dcs'>,
+  source: Pick<DashboardSource, 'cluster' | 'dcs' | 'serverTls'>,
   query: Readonly<Record<string, string>>,
   endpointsFile?: string,
 ): Promise<ConnectPageData> {
@@ -20,7 +20,9 @@ export async function requestedRecipe(
     throw new Refusal(DASHBOARD_ERRORS.invalidRequest({ detail: 'the driver or the mode is unknown' }));
   const localProxy = query['local-proxy'] === 'true';
   const recipe = await clusterRecipe(source, { driver, mode, localProxy }, endpointsFile);
-  const { caFile, proxy } = (await readEndpoints(source.cluster, endpointsFile)) ?? {};
+  const { caFile, proxy } = (await readEndpoints(source.cluster, endpointsFile)) ?? {
+    caFile: source.serverTls?.caFile,
+  };
   const data = { ...recipe, offersLocalProxy: proxy?.healthPort !== undefined };
   if (caFile === undefined) return data;
   return readFile(caFile, 'utf8').then(

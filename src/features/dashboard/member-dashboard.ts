@@ -4,6 +4,8 @@ import { hostname } from 'node:os';
 import { createSecureContext } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { periodic } from '../../api/client.ts';
+import { serverTlsOf } from '../../client/server-tls.ts';
+import { EMPTY_DOCUMENT } from '../../config/sources/config-document.ts';
 import { type HostPort, hostPortText, isWildcard } from '../../config/values/address.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
@@ -156,6 +158,9 @@ function sourceOf(context: Context): DashboardSource {
     knownApiUrls() {
       const own = context.member?.config().restapi.apiUrl;
       return { ...context.member?.status()?.apiUrls, ...(own && { [context.name]: own }) };
+    },
+    get serverTls() {
+      return serverTlsOf({ ...EMPTY_DOCUMENT, map: context.sources().local });
     },
     callApi: periodic(context.callApi),
     dcs: context.dcs,

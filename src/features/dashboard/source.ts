@@ -2,6 +2,7 @@ import type { CallApi } from '../../api/client.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { OperationRecord } from '../../core/operations/record.ts';
 import type { Dcs } from '../../client/client.ts';
+import type { ServerTls } from '../../client/server-tls.ts';
 
 export interface EtcdReading {
   /** Undefined if etcd has never answered. */
@@ -23,6 +24,8 @@ export interface DashboardSource {
   knownApiUrls(): Readonly<Record<string, string>>;
   /** Replaces setup's file of the clients' addresses. */
   readonly endpointsFile?: string | undefined;
+  /** From the member's file. */
+  readonly serverTls?: ServerTls | undefined;
   readonly callApi: CallApi;
   readonly dcs: Dcs;
   /** Reports an unexpected error. */

@@ -47,13 +47,10 @@ test.each([
   ['shared_preload_libraries=nothing', /scratch start +refused +could not access file "nothing"/],
   ['session_preload_libraries=nothing', /scratch start +refused +the test server refuses connections/],
   ['ssl=on', /files +refused +ssl_cert_file: there is no file .*server\.crt/],
-  [
-    'wrok_mem=1MB',
-    /catalogue +corrected +wrok_mem: 1MB: is not a parameter of this server \(did you mean work_mem\?\)/,
-  ],
-  ['work_mem=4mb', /catalogue +corrected +work_mem: 4mb: must be a number, optionally followed by B, kB/],
-  ['log_statement=most', /catalogue +corrected +log_statement: most: must be one of none, ddl, mod, all/],
-  ['timezone=Atlantis', /postgres -C +corrected +timezone: Atlantis: is not a valid value/],
+  ['wrok_mem=1MB', /catalogue +refused +wrok_mem: 1MB: is not a parameter of this server \(did you mean work_mem\?\)/],
+  ['work_mem=4mb', /catalogue +refused +work_mem: 4mb: must be a number, optionally followed by B, kB/],
+  ['log_statement=most', /catalogue +refused +log_statement: most: must be one of none, ddl, mod, all/],
+  ['timezone=Atlantis', /postgres -C +refused +timezone: Atlantis: is not a valid value/],
 ])('edit-config does not write %s, and names what found it', async (pair, report) => {
   const before = (await primary.api('/config')).text;
   const { code, stderr } = await cluster.ctl('edit-config', '--force', '-p', pair);

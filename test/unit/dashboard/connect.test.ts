@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { requestedRecipe } from '../../../src/features/dashboard/connect.ts';
 import { endpointsOf } from '../../../src/setup/render/endpoints-file.ts';
+import { aSession, BATMAN } from '../ctl/a-session.ts';
 import { specOf } from '../setup/fixtures.ts';
 
 const pem = (kind) => `-----BEGIN ${kind}-----\nAAAA\n-----END ${kind}-----\n`;
@@ -33,4 +34,17 @@ test("the CA's certificates are offered, and never a key in their file", async (
 
 test('an unreadable CA gives a warning beside the settings', async () => {
   expect((await answer({})).warnings).toContainEqual(expect.stringMatching(/ca\.crt cannot be read \(ENOENT\)/));
+});
+
+test("without setup, the settings verify the server with the CA of the member's file, which is offered", async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'kornak-connect-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const caFile = join(dir, 'root.crt');
+  writeFileSync(caFile, pem('CERTIFICATE'));
+  const { dcs } = aSession({ clusters: { batman: BATMAN } });
+  const source = { cluster: 'batman', dcs, serverTls: { caFile, mode: 'verify-full' } } as const;
+  expect(await requestedRecipe(source, { driver: 'psql', mode: 'session' }, join(dir, 'none'))).toMatchObject({
+    text: expect.stringMatching(/sslmode=verify-full.*root\.crt/),
+    caCertificate: pem('CERTIFICATE'),
+  });
 });

@@ -36,7 +36,9 @@ export const connectCommand = command('connect [cluster]', {
     },
     ...JSON_OBJECT,
   },
-}).run(async ({ cluster, ...flags }, session) => (await import('./connect.ts')).connect(cluster, flags, session));
+}).run(async ({ cluster, ...flags }, session, { globals }) =>
+  (await import('./connect.ts')).connect(cluster, flags, session, globals.configFile),
+);
 
 export type ConnectFlags = FlagsOf<typeof connectCommand>;
 

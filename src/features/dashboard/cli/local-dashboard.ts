@@ -116,6 +116,7 @@ export function sessionSource(
       return last;
     },
     knownApiUrls: () => apiUrls,
+    serverTls: session.serverTls,
     callApi: session.callApi,
     dcs: session.dcs,
     logError: (error) => session.terminal.talk(error instanceof Error ? String(error.stack) : String(error)),
