@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer as createHttpsServer } from 'node:https';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Member } from '../../../src/core/model/cluster.ts';
 import { haproxyConfig } from '../../../src/features/routing/haproxy/config.ts';
 import { HaproxyDriver } from '../../../src/features/routing/haproxy/driver.ts';
@@ -188,6 +188,24 @@ describe.skipIf(NEEDS_PROXIES[0])('HAProxy', () => {
     await reaches(writePort, 'a');
     truth.primary = 'b';
     await reaches(writePort, 'b');
+  });
+
+  test('replaces a server if HAProxy refuses to change its check, as 3.4 does', async () => {
+    const { rig, reaches, writePort } = await setUp((text) => text.replaceAll(/(server a .* port) \d+/g, '$1 1'));
+    const socket = join(rig.dir, 'strict');
+    const strict = createServer((client) =>
+      client.once('data', (line) => {
+        if (line.includes('check-addr')) return void client.end('Invalid port\n');
+        const upstream = connect(join(rig.dir, 'socket'));
+        upstream.on('error', () => client.destroy()).pipe(client.on('error', () => undefined));
+        upstream.write(line);
+      }),
+    ).listen(socket);
+    onTestFinished(() => void strict.close());
+    const driver = new HaproxyDriver({ socket, removeAfterMs: 0 }, rig.context);
+    await until('it writes to a', async () => (await driver.sync()).writesTo === 'a');
+    await reaches(writePort, 'a');
+    expect((await readWorker(socket)).servers.map(({ checkAddress }) => checkAddress.port)).not.toContain(1);
   });
 
   test.runIf(process.getuid?.() === 0)('a socket without permission is reported', async () => {
