@@ -7,10 +7,23 @@ import { etcdLeader, moveEtcdLeader } from '../../../lab/installed/etcd.ts';
 import type { InstalledNode } from '../../../lab/installed/node.ts';
 import type { RunResult } from '../../../src/local/process/run.ts';
 import { until } from '../../../src/local/wait.ts';
+import { HAPROXY_SOCKET } from '../../../src/setup/render/proxy-files.ts';
 import { openSession, roles } from './installed-clients.ts';
 
 /** Far more than the sockets' buffers hold. */
 const LARGE_RESULT = `COPY (SELECT repeat('x', 1000) FROM generate_series(1, 100000)) TO STDOUT`;
+
+/** One client address reaches one replica, so the test takes the other out of the proxy's read port for a moment. */
+async function avoiding<Result>(
+  replica: InstalledNode,
+  proxy: InstalledNode,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const send = `node -e 'process.stdin.pipe(net.connect("${HAPROXY_SOCKET}")).pipe(process.stdout)'`;
+  const weigh = (weight: number) => proxy.run(send, `set weight replicas/${replica.name} ${weight}\n`);
+  await weigh(0);
+  return work().finally(() => weigh(1));
+}
 
 describe.skipIf(installedMissing())('sessions through the installed proxies', () => {
   let cluster: InstalledCluster;
@@ -19,8 +32,14 @@ describe.skipIf(installedMissing())('sessions through the installed proxies', ()
 
   const url = (port: number, node = primary) => cluster.url(node.address, port);
   const readsGoTo = (...nodes: InstalledNode[]) => {
-    const ask = () => cluster.sql(url(5001), 'SELECT inet_server_addr()');
-    const servers = async () => new Set(await Promise.all(Array.from({ length: 6 }, ask)));
+    const ask = (avoided: InstalledNode) =>
+      avoiding(avoided, primary, () => cluster.sql(url(5001), 'SELECT inet_server_addr()'));
+    const servers = async () => {
+      const found = new Set([await ask(first), await ask(second)]);
+      // The primary answers while the only current replica is avoided.
+      if (found.size > 1) found.delete(primary.address);
+      return found;
+    };
     return expect.poll(servers, { timeout: 30_000, interval: 1_000 }).toEqual(new Set(nodes.map((it) => it.address)));
   };
 
@@ -70,7 +89,9 @@ describe.skipIf(installedMissing())('sessions through the installed proxies', ()
   test('sessions outlast agents that do not answer', async () => {
     await readsGoTo(first, second);
     const sessions = [];
-    for (const port of [5000, 6432, 5001, 5001]) sessions.push(await openSession(cluster, url(port, first)));
+    for (const port of [5000, 6432]) sessions.push(await openSession(cluster, url(port, first)));
+    for (const node of [first, second])
+      sessions.push(await avoiding(node, first, () => openSession(cluster, url(5001, first))));
     for (const node of [primary, second]) await node.signal('kornak', 'SIGSTOP');
     await sleep(15_000);
     for (const node of [primary, second]) await node.signal('kornak', 'SIGCONT');
@@ -86,7 +107,9 @@ describe.skipIf(installedMissing())('sessions through the installed proxies', ()
     await readsGoTo(first, second);
     // Each replica gets one report, which reads the table that is named after that replica.
     const report = `BEGIN; DO $$BEGIN EXECUTE format('TABLE %I', host(inet_server_addr())); END$$`;
-    const sessions = [await openSession(cluster, url(5001), report), await openSession(cluster, url(5001), report)];
+    const sessions = [];
+    for (const node of [first, second])
+      sessions.push(await avoiding(node, primary, () => openSession(cluster, url(5001), report)));
     for (const [lagging, serving] of [
       [first, second],
       [second, primary],
