@@ -189,7 +189,7 @@ function hasFailed({ checks }: Trial): boolean {
 /** A member reports what it would run with instead of a value. Such a change is refused, so nothing is corrected. */
 function asRefused(check: Trial['checks'][number]): Trial['checks'][number] {
   if (check.outcome !== 'corrected') return check;
-  return { ...check, outcome: 'refused', text: check.text?.replace(/; (left out|ignored|[^;]* is used)$/, '') };
+  return { ...check, outcome: 'refused', text: (check.text ?? '').replace(/; (left out|ignored|[^;]* is used)$/, '') };
 }
 
 function trialReport({ name, checks, whySkipped }: Trial): readonly string[] {
