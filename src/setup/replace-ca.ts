@@ -1,5 +1,5 @@
 // `kornakctl setup replace-ca`. Each phase is an ordinary plan, made with other certificates.
-import { readFile } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Terminal } from '../ctl/terminal/terminal.ts';
@@ -13,6 +13,7 @@ import {
   RENEW_BEFORE_MS,
 } from '../features/admin/tls/certificates.ts';
 import { decodeText } from '../system/decode-text.ts';
+import { readInput } from '../system/read-input.ts';
 import { Refusal } from '../system/refusal.ts';
 import { shellQuote } from '../system/shell-quote.ts';
 import { hostsWith } from './cluster-file/cluster-spec.ts';
@@ -138,7 +139,8 @@ export async function chooseReplacement(
 /** Tries it out, because the first real certificate is issued only in the second phase. */
 async function givenAuthority({ caCert, caKey }: ReplaceCaOptions, now: Date): Promise<KeyPair | undefined> {
   if (caCert === undefined || caKey === undefined) return undefined;
-  const read = async (path: string): Promise<string> => decodeText(await accessing(path, () => readFile(path)), path);
+  const read = async (path: string): Promise<string> =>
+    decodeText(await accessing(path, () => readInput(createReadStream(path), path)), path);
   // The certificate's file may hold the key too, which must not reach the hosts.
   const authority = { certificate: certificatesIn(await read(caCert)).join(''), key: await read(caKey) };
   const sample = await issueCertificate(authority, { commonName: 'sample', hosts: [] }, now);

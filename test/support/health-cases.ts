@@ -633,6 +633,9 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   pooled_advisory_lock: inspection({
     pooled_locks: [{ key: '42', pid: 7, user: 'shop', database: 'shop', router: 'a' }],
   }),
+  pooled_statement_outdated: {
+    a: { facts: { trends: { minutes: [], cores: 2, has_outdated_statements: true } }, proxy: { kind: 'pgbouncer' } },
+  },
   pooled_login_denied: inspection({ logins: { without_connect: [{ user: 'web', database: 'shop' }] } }),
   second_owner_superuser: inspection({
     logins: { superuser_pairs: [{ user: 'web', owner: 'shop', database: 'shop', reason: 'is a superuser' }] },

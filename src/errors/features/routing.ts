@@ -219,6 +219,12 @@ export const ROUTING_ERRORS = {
     message: '{done} of {total} PgBouncers replace their server connections; there was no answer from {proxies}',
     hint: 'see "kornakctl routing status"; where the router is stopped, run RECONNECT in the admin console of PgBouncer',
   }),
+  closingKeptConnections: defineError({
+    code: 'KN0468',
+    message:
+      '{proxies} did not release all server connections within {seconds} s, although PostgreSQL has no long transaction; their clients will be disconnected',
+    hint: 'PgBouncer 1.21 to 1.25 keeps the connection of a failed COPY until its client disconnects, and every version does so in session mode; send such clients to the session port',
+  }),
 
   // The gate.
   gateUsage: defineError({

@@ -22,10 +22,20 @@ import { isGood } from './operations/choices.ts';
 import { lossProblem, marksProblem } from './keeping/roster.ts';
 import { allBackupsOf } from '../repository/pgbackrest/info.ts';
 
+const NEW_STANZA =
+  'the primary creates it in a new repository; if this lasts, check that all members mount the same storage there';
+
 export function emptyStatus(member: string): BackupStatus {
   const runs = { last_attempt: null, last_verify: null, last_drill: null, last_successful_drill: null };
   const rest = { listing: null, last_backup: null, archive: null, running: null, next_runs: {} };
   return { configured: false, member, problems: [], members: [], ...runs, ...rest };
+}
+
+/** A repository that has never had a backup has lost none, so it needs no advice about deleted ones. */
+function forRepository(problem: Problem, { has_backups: hasBackups }: RepositoryState): Problem {
+  return hasBackups !== true && problem.code === BACKUP_ERRORS.noStanza.code
+    ? { ...problem, hint: NEW_STANZA }
+    : problem;
 }
 
 function readinessOf({ setup: { context }, watcher }: Service): readonly MemberReadiness[] {
@@ -110,7 +120,9 @@ function problemsOf(service: Service, members: readonly MemberReadiness[]): read
     retentionProblem(service, Date.now()),
     surplusProblem(service),
     ...memberProblems(setup.context, members),
-  ].filter(isDefined);
+  ]
+    .filter(isDefined)
+    .map((problem) => forRepository(problem, setup.state));
 }
 
 function runningOf(context: BackupContext): BackupStatus['running'] {

@@ -1,6 +1,7 @@
 // Reads the version of a Kornak package file.
-import { readFile } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { INPUT_BYTES_MAX, readInput } from '../../system/read-input.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import { accessing } from '../cluster-file/accessing.ts';
@@ -25,7 +26,7 @@ export async function readPackageFile(
   host: Host,
   context: Pick<Observer, 'shellFor'>,
 ): Promise<PackageFile> {
-  const bytes = await accessing(path, () => readFile(path));
+  const bytes = await accessing(path, () => readInput(createReadStream(path, { end: INPUT_BYTES_MAX - 1 }), path));
   const size = Number(bytes.toString('latin1', CONTROL.sizeAt, CONTROL.sizeEnd));
   const head = bytes.toString('base64', 0, CONTROL.start + size + 1);
   const show = shellCommand('dpkg-deb', '--showformat=${Package} ${Version} ${Architecture}', '--show');

@@ -204,9 +204,6 @@ const CONFIG_STEPS = [
   'Every member applies it. Parameters that need a restart stay pending until you restart.',
 ];
 
-/** A member reports what it would run with instead of a value. Such a change is refused, so nothing is corrected. */
-const CORRECTED = /^( {2}[^:]{14} )corrected(.*?)(?:; (?:left out|ignored|[^;]* is used))?$/;
-
 function configChange({ yaml, revision }: ConfigDocument, facts: ActionFacts): PlannedAction {
   const { cluster, view, revisions, client } = facts;
   const stored = currentConfig(cluster, view);
@@ -231,7 +228,7 @@ function configChange({ yaml, revision }: ConfigDocument, facts: ActionFacts): P
         // These warnings describe the applied change.
         warnings: messagesOf(refusal === undefined ? [...syntax, ...plan.warnings, ...overrides] : syntax),
         diff,
-        validation: report.map((line) => masked(line.replace(CORRECTED, '$1refused  $2'))),
+        validation: report.map((line) => masked(line)),
         refusal: refusal && shownProblem(refusal),
       };
     },

@@ -88,6 +88,8 @@ export const TRENDS = z.object({
   silences: z.array(SILENCE).nullish(),
   /** Null in the same cases. */
   breakages: z.array(BREAKAGE).nullish(),
+  /** On the leader, "cached plan must not change result type" has been frequent within the last minute. */
+  has_outdated_statements: z.boolean().optional(),
 });
 export type Trends = Shape<typeof TRENDS>;
 
