@@ -1,6 +1,6 @@
 // Physical backups with pgBackRest: the routes.
 import { z } from 'zod';
-import { REPOSITORY_NAMES, type RepositoryName } from '../../config/features/backup.ts';
+import type { RepositoryName } from '../../config/features/backup.ts';
 import type { TaskRecord } from '../../core/model/task.ts';
 import { BACKUP_ERRORS } from '../../errors/features/backup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
@@ -26,6 +26,16 @@ import {
 import { verify } from './operations/verify.ts';
 import { putRecord } from './records.ts';
 import { emptyStatus, metricsOf, statusOf } from './report.ts';
+import {
+  CREATE_REQUEST,
+  DRILL_REQUEST,
+  EXPIRE_REQUEST,
+  KEEP_REQUEST,
+  LABEL,
+  RELEASE_REQUEST,
+  REPO,
+  TEXT,
+} from './request.ts';
 import { startServices } from './service.ts';
 import { BACKUP_TYPE } from '../repository/status.ts';
 import { keepBackup, releaseBackups, surplusNotes } from './operations/keep.ts';
@@ -39,20 +49,7 @@ interface State {
 /** Less than the agent waits for a response. */
 const LIST_MS = 50_000;
 
-const TEXT = z.string().regex(/^[^\0]+$/, 'must be text');
-const LABEL = z
-  .string()
-  .regex(/^\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?$/, 'must be the label of a backup, such as 20240116-010000F');
-const NAME = z
-  .string()
-  .regex(
-    /^[\p{L}\p{N}][\p{L}\p{N}_.:-]{0,62}$/u,
-    'must have 1 to 63 letters, digits and the signs _ . : - and begin with a letter or digit',
-  )
-  .refine((name) => !LABEL.safeParse(name).success, 'must not look like the label of a backup');
-const UNTIL = z.iso.datetime('must be ISO 8601 in UTC').nullable().default(null);
 const SEGMENT = z.string().regex(/^[0-9A-F]{24}$/, 'must be the name of a WAL segment');
-const REPO = z.enum(REPOSITORY_NAMES).optional();
 const LINK = z.object({
   certificate: TEXT,
   server_port: z.int(),
@@ -117,13 +114,7 @@ const OPERATOR_ROUTES = [
   route({
     ...BACKUP_API.create,
     doc: 'Start a backup. Optional fields: `repo`, `type` (full, diff or incr), `member`, `start_over`, and `keep` with a `name` and an optional `until`.',
-    body: z.strictObject({
-      repo: REPO,
-      type: BACKUP_TYPE.default('full'),
-      member: TEXT.optional(),
-      start_over: z.boolean().optional(),
-      keep: z.strictObject({ name: NAME, until: UNTIL }).optional(),
-    }),
+    body: CREATE_REQUEST,
     handle: ({ body: { repo, ...body }, caller }, state) =>
       start(serviceOf(state, repo), 'backup', caller, (operation) =>
         takeBackup(operation, { ...body, startsOver: body.start_over }),
@@ -138,32 +129,21 @@ const OPERATOR_ROUTES = [
   route({
     ...BACKUP_API.expire,
     doc: 'Start applying the retention. Optional fields: `repo`, `label`, to expire that backup, and `dry_run`.',
-    body: z.strictObject({ repo: REPO, label: LABEL.optional(), dry_run: z.boolean().default(false) }),
+    body: EXPIRE_REQUEST,
     handle: ({ body: { repo, label, dry_run: isDryRun }, caller }, state) =>
       start(serviceOf(state, repo), 'expire', caller, (operation) => expireOnRequest(operation, { label, isDryRun })),
   }),
   route({
     ...BACKUP_API.keep,
     doc: 'Start keeping a backup under a `name`. Optional fields: `repo`, `label` and `until`.',
-    body: z.strictObject({ repo: REPO, label: LABEL.optional(), name: NAME, until: UNTIL }),
+    body: KEEP_REQUEST,
     handle: ({ body: { repo, ...body }, caller }, state) =>
       start(serviceOf(state, repo), 'keep', caller, (operation) => keepBackup(operation, body)),
   }),
   route({
     ...BACKUP_API.release,
     doc: 'Start releasing a `name`, all marks of a `label`, or the `surplus` over the retention. Optional fields: `repo` and `dry_run`.',
-    body: z
-      .strictObject({
-        repo: REPO,
-        name: NAME.optional(),
-        label: LABEL.optional(),
-        surplus: z.boolean().optional(),
-        dry_run: z.boolean().default(false),
-      })
-      .refine(
-        ({ name, label, surplus }) => [name, label, surplus].filter(Boolean).length === 1,
-        'give exactly one of --name, --label and --surplus',
-      ),
+    body: RELEASE_REQUEST,
     handle: ({ body: { repo, name, label, dry_run: isDryRun }, caller }, state) =>
       start(serviceOf(state, repo), 'keep', caller, (operation) =>
         releaseBackups(operation, { name, label, isDryRun }),
@@ -172,7 +152,7 @@ const OPERATOR_ROUTES = [
   route({
     ...BACKUP_API.drill,
     doc: 'Start a restore drill. Optional fields: `repo`, `label` and `member`.',
-    body: z.strictObject({ repo: REPO, label: LABEL.optional(), member: TEXT.optional() }),
+    body: DRILL_REQUEST,
     handle: ({ body: { repo, ...body }, caller }, state) =>
       start(serviceOf(state, repo), 'drill', caller, (operation) => drill(operation, body)),
   }),

@@ -24,6 +24,7 @@ import { leaderOf } from './shared.ts';
 import { reportingFailure } from '../../../ctl/output/json-failure.ts';
 import { timeToText } from '../../../ctl/typed-time.ts';
 import { keepLines, releaseLines, untilOf } from './keeping.ts';
+import type { OperationBody } from '../request.ts';
 import type { OperationFlags } from '../commands.ts';
 
 const TYPE_NAMES = { full: 'Full', diff: 'Differential', incr: 'Incremental' } as const;
@@ -118,13 +119,13 @@ export function runOperation<Name extends OperationName>(
   });
 }
 
-function bodyOf(flags: OperationFlags, now: Date): object {
+function bodyOf(flags: OperationFlags, now: Date): OperationBody {
   const { repo, type, member, label, name, keep, surplus } = flags;
   const until = untilOf(flags.until, now);
   if (until !== undefined && (keep ?? name) === undefined)
     throw new WrongUsage(BACKUP_ERRORS.invalidRequest({ detail: '--until needs --keep' }));
-  const keeping = keep === undefined ? { name, until, surplus } : { keep: { name: keep, until } };
-  return { repo, type, member, label, dry_run: flags.dryRun, start_over: flags.startOver, ...keeping };
+  const body: OperationBody = { repo, type, member, label, dry_run: flags.dryRun, start_over: flags.startOver };
+  return keep === undefined ? { ...body, name, until, surplus } : { ...body, keep: { name: keep, until } };
 }
 
 /** Names the backups that the request gives up. Throws Refusal unless the operator agrees. */
@@ -132,7 +133,7 @@ async function askConsent(
   name: OperationName,
   { label, dryRun, force }: OperationFlags,
   session: Session,
-  { leader, body }: { readonly leader: Member; readonly body: object },
+  { leader, body }: { readonly leader: Member; readonly body: OperationBody },
 ): Promise<void> {
   if (dryRun || force) return;
   const trial = async <Result>(endpoint: TaskEndpoint<Result>): Promise<Result> => {
