@@ -19,7 +19,7 @@ function wordsOf(line: string): readonly string[] {
   return line
     .replaceAll(/[[\],]|\.\.\./g, ' ')
     .split(/[\s|]+/)
-    .filter((word) => word !== '')
+    .filter((word) => word !== '' && word !== '--help')
     .flatMap((word) =>
       /^-[A-Za-z]{2,}$/.test(word)
         ? word
@@ -43,7 +43,7 @@ export function unknownIn(line: string): readonly string[] {
   const unknown: string[] = [];
   const words = [...wordsOf(line)];
   for (let word = words.shift(); word !== undefined && word !== '--'; word = words.shift()) {
-    const name = word.split('=')[0] ?? '';
+    const name = word.replace(/=.*/s, '');
     const option = [...command.options, ...program.options].find(({ long, short }) => long === name || short === name);
     const below: Command | undefined = command.commands.find((each) => each.name() === name);
     const fallback = defaultOf(command, name);
@@ -51,7 +51,6 @@ export function unknownIn(line: string): readonly string[] {
       if (option.required && !word.includes('=')) words.shift();
     } else if (below !== undefined) command = below;
     else if (word === ANY_WORDS && command.commands.length > 0) break;
-    else if (word === '--help') continue;
     else if (fallback !== undefined) {
       command = fallback;
       words.unshift(word);

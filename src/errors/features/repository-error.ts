@@ -29,7 +29,7 @@ export interface RepositoryProblem extends Problem {
 export function defineRepositoryError<const Message extends string, const Hint extends string>(
   template: ErrorTemplate<Message, Hint>,
 ): ErrorDefinition<Exclude<Placeholders<Message> | Placeholders<Hint>, RepositoryWord>> {
-  const plain = defineError(template as ErrorTemplate<'{repoOption}', string>);
+  const plain = defineError(template as ErrorTemplate<'{repoOption}'>);
   const create = (values: Readonly<Record<string, string | number | bigint>> = {}): RepositoryProblem => ({
     ...plain({ ...values, ...REPOSITORY_WORDS.first }),
     ...('label' in values && { label: String(values['label']) }),

@@ -68,8 +68,8 @@ export async function readRecords(query: Query): Promise<readonly ImportRecord[]
  * - Kornak 0.9 and older stored no `formerGroups`.
  */
 function currentForm(record: ImportRecord): ImportRecord {
-  const { partitions = {} }: Partial<Signature> = record.signature;
-  return { ...record, signature: { ...record.signature, partitions } };
+  const stored: Partial<Signature> = record.signature;
+  return { ...record, signature: { ...record.signature, partitions: stored.partitions ?? {} } };
 }
 
 export async function writeRecord(query: Query, record: ImportRecord): Promise<void> {

@@ -282,10 +282,14 @@ function failingRepository(status: BackupStatus, { backup }: Snapshot): Found {
   return [{ ...found, summary: status === backup.second ? summary : `first repository: ${summary}` }];
 }
 
+function failureOf(kind: BackupProblem['run'], run: RunRecord | null): BackupProblem | undefined {
+  return run?.problem && { ...run.problem, run: kind };
+}
+
 function failedRun(kind: 'drill' | 'verification', run: RunRecord | null): Found {
   if (run?.ok !== false) return [];
   const summary = `the ${kind} on ${run.member} at ${run.finished_at} failed: ${run.problem?.message ?? 'no reason was recorded'}`;
-  return [{ summary, problem: run.problem && { ...run.problem, run: kind } }];
+  return [{ summary, problem: failureOf(kind, run) }];
 }
 
 /** A member has these until it has read the repository after its start, or again after the primary has created or upgraded the stanza. */
@@ -348,8 +352,7 @@ function tooOld(status: BackupStatus, snapshot: Snapshot, repo: RepositoryName, 
 
 function withoutBackup({ listing, last_attempt: attempt, running, problems }: BackupStatus): Found | undefined {
   if (running?.kind === 'backup' && willBeRepeated(attempt)) return undefined;
-  const failure = attempt?.problem && ({ ...attempt.problem, run: 'backup' } as const);
-  const problem = failure ?? (listing === null ? problems[0] : undefined);
+  const problem = failureOf('backup', attempt) ?? (listing === null ? problems[0] : undefined);
   if (problem === undefined && (listing === null || running !== null)) return undefined;
   const summary = `no usable backup is known${problem === undefined ? '' : `: ${problem.message}`}`;
   return [{ summary, problem: problem ?? noBackup() }];
