@@ -99,7 +99,7 @@ export interface MemberSnapshot extends Partial<MemberProbe> {
   readonly startup?: StartupFacts | undefined;
   /** As in an inspection. `unknown` until the alerts have read etcd once. */
   readonly checksums?: readonly ChecksumRecord[] | 'unknown' | undefined;
-  /** It answered that it has no inspection to offer, as Patroni does. */
+  /** It answered without an inspection that this release can read, as Patroni does. */
   readonly isOlder?: boolean;
   /** The member's clock minus the observer's lies between these bounds. */
   readonly clock?: { readonly minMs: number; readonly maxMs: number } | undefined;
@@ -118,7 +118,7 @@ export const SKIPPED = z.object({ subject: z.string(), reason: z.string() });
 export type Skipped = Shape<typeof SKIPPED>;
 
 /** The reason for skipping checks that a member does not offer. */
-export const OLDER = 'it runs Patroni';
+export const RUNS_PATRONI = 'it runs Patroni';
 
 /** The reason for leaving out databases. That is normal in a large cluster, so it is no warning. */
 export const PARTLY_READ = 'they could not be read in time; another run starts with them';

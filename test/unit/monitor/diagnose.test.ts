@@ -8,7 +8,7 @@ import { emptyStatus } from '../../../src/features/backup/report.ts';
 import type { RunRecord } from '../../../src/features/repository/status.ts';
 import type { EndpointHealth } from '../../../src/features/health/etcd/etcd-health.ts';
 import type { Inspection } from '../../../src/features/health/facts/inspection.ts';
-import { type MemberSnapshot, OLDER, type Snapshot } from '../../../src/features/health/snapshot.ts';
+import { type MemberSnapshot, RUNS_PATRONI, type Snapshot } from '../../../src/features/health/snapshot.ts';
 import { reportLines } from '../../../src/features/monitor/cli/print-report.ts';
 import { diagnose } from '../../../src/features/monitor/doctor/diagnose.ts';
 import { alertSettings } from '../../support/alert-builders.ts';
@@ -77,13 +77,13 @@ it('warns if checks failed to run, but not if an older member does not offer the
   const statusWith = (reason: string): string =>
     diagnose(evidence([member('a', PRIMARY), member('b', REPLICA)], { skipped: [{ subject: 'disks of b', reason }] }))
       .status;
-  expect([statusWith('HTTP 401'), statusWith(OLDER)]).toEqual(['warning', 'ok']);
+  expect([statusWith('HTTP 401'), statusWith(RUNS_PATRONI)]).toEqual(['warning', 'ok']);
 });
 
 it('reports each reason for skipped checks once, unless another finding already warns', () => {
   const skipped = [
     { subject: 'disks of a', reason: 'HTTP 401' },
-    { subject: 'disks of b', reason: OLDER },
+    { subject: 'disks of b', reason: RUNS_PATRONI },
     { subject: 'backups', reason: 'HTTP 401' },
   ];
   const report = diagnose(evidence([member('a', PRIMARY), member('b', REPLICA)], { skipped }));

@@ -4,7 +4,7 @@ import { withReboots } from '../../../core/operations/host-update.ts';
 import { isUnfinished, type OperationRecord, operationText, phaseText } from '../../../core/operations/record.ts';
 import { type Condition, type Conditions, eachServer, type Symptom, wholeCluster } from '../condition.ts';
 import { bySetup, ctl, sentence } from '../fixes.ts';
-import { inspected, isPaused, OLDER, PARTLY_READ, type Snapshot } from '../snapshot.ts';
+import { inspected, isPaused, RUNS_PATRONI, PARTLY_READ, type Snapshot } from '../snapshot.ts';
 
 const FORGOTTEN_MS = 3_600_000;
 
@@ -76,7 +76,7 @@ export const OPERATION_CONDITIONS = {
     hint: 'correct the cause, such as wrong REST API credentials, and run doctor again. If a request timed out, raise --timeout',
     detect: wholeCluster(({ skipped = [] }) => {
       const evidence = [...new Set(skipped.map(({ reason }) => reason))].filter(
-        (reason) => reason !== OLDER && reason !== PARTLY_READ,
+        (reason) => reason !== RUNS_PATRONI && reason !== PARTLY_READ,
       );
       const summary = 'some checks could not run, so problems may have been missed';
       return evidence.length === 0 ? [] : [{ summary, evidence, commands: [] }];

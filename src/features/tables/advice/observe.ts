@@ -3,7 +3,7 @@ import { callFeature, isUnsupported } from '../../../client/feature-client.ts';
 import { isFeatureConfigured } from '../../../config/features/feature-settings.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { fromAlerts } from '../../health/facts/from-alerts.ts';
-import { OLDER } from '../../health/snapshot.ts';
+import { RUNS_PATRONI } from '../../health/snapshot.ts';
 import { missingMembers } from '../../health/topology.ts';
 import { errorText } from '../../query.ts';
 import { TABLES_API } from '../api.ts';
@@ -25,7 +25,8 @@ export async function observeMembers(
     .filter(({ name }) => name !== context.name)
     .map((member) =>
       callFeature(context, member, call).catch(
-        (error: unknown) => `${member.name} could not be read: ${isUnsupported(error) ? OLDER : errorText(error)}`,
+        (error: unknown) =>
+          `${member.name} could not be read: ${isUnsupported(error) ? RUNS_PATRONI : errorText(error)}`,
       ),
     );
   const [{ roster }, ...answers] = await Promise.all([
