@@ -4,7 +4,7 @@ import { holdingSetting } from '../model/alone.ts';
 import type { ClusterView, Member } from '../model/cluster.ts';
 import { siteNames } from '../model/sites.ts';
 import type { DynamicConfig } from '../settings/dynamic-config.ts';
-import { waitsForStandby } from '../sync/waiting-commits.ts';
+import { waitsForStandby } from '../model/waiting-commits.ts';
 import { blocksCommits } from '../topology/possible-standby.ts';
 import { contenders } from './candidates.ts';
 

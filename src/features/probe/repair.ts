@@ -21,7 +21,7 @@ import {
   isAdmittedSql,
 } from '../routing/pgbouncer/auth-sql.ts';
 import { passwordInAuthFile } from '../routing/pgbouncer/config.ts';
-import { unsafeLookups } from '../routing/pgbouncer/unsafe-lookups.ts';
+import { unsafeLookups } from '../routing/pgbouncer/old-lookup/unsafe.ts';
 import { IS_COMPLETE_SQL, PASSWORD_SQL, SCHEMA_SQL } from './schema.ts';
 
 type Server = Pick<LocalMember, 'sql'>;

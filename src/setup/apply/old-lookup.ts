@@ -3,7 +3,7 @@ import {
   DROP_OLD_LOOKUP_SQL,
   OLD_LOOKUP_CALLERS_SQL,
   OLD_LOOKUP_DATABASES_SQL,
-} from '../../features/routing/pgbouncer/old-lookup-sql.ts';
+} from '../../features/routing/pgbouncer/old-lookup/sql.ts';
 import { deadlineIn, poll } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
 import { QUERY_PRIMARY } from '../observe/live-cluster.ts';

@@ -8,7 +8,7 @@ import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import { readCatalog as readAccess } from '../../features/admin/roles/catalog.ts';
 import { LACKS_SCHEDULER_ACCESS } from '../../features/admin/roles/scheduler-access.ts';
 import { AUTH_USER, HAS_LOOKUP } from '../../features/routing/pgbouncer/auth-sql.ts';
-import { OLD_LOOKUP_DATABASES_SQL } from '../../features/routing/pgbouncer/old-lookup-sql.ts';
+import { OLD_LOOKUP_DATABASES_SQL } from '../../features/routing/pgbouncer/old-lookup/sql.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import { defineCall } from '../remote/call.ts';
 import { PATHS } from '../render/layout.ts';

@@ -1,7 +1,7 @@
 // Reads the pgbouncer.ini that the hosts have now. Any release may have written it.
 import { AUTH_QUERY } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { allowsEntry } from '../../features/routing/pgbouncer/config.ts';
-import { OLD_AUTH_QUERY } from '../../features/routing/pgbouncer/old-lookup-sql.ts';
+import { OLD_AUTH_QUERY } from '../../features/routing/pgbouncer/old-lookup/sql.ts';
 import type { Blueprint } from './blueprint.ts';
 
 type Installed = Pick<Blueprint, 'installedPool'>;

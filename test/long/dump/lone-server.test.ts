@@ -7,7 +7,7 @@ import { createDump } from '../../../src/features/dump/create.ts';
 import type { DumpRestoreRequest } from '../../../src/features/dump/request.ts';
 import { restoreDump } from '../../../src/features/dump/restore.ts';
 import { AUTH_FUNCTION_SQL, HAS_LOOKUP } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
-import { HAS_HIDDEN_OLD_LOOKUP } from '../../../src/features/routing/pgbouncer/old-lookup-sql.ts';
+import { HAS_HIDDEN_OLD_LOOKUP } from '../../../src/features/routing/pgbouncer/old-lookup/sql.ts';
 import { loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
 import { LoneServer, smallDisk, TASK } from '../../support/lone-server.ts';
 

@@ -5,7 +5,7 @@ import { lsnToText } from '../../../src/core/model/lsn.ts';
 import { UPGRADE_ERRORS } from '../../../src/errors/features/upgrade.ts';
 import type { Host } from '../../../src/features/copies/host.ts';
 import { authRoleSql } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
-import { OLD_LOOKUP_SQL } from '../../../src/features/routing/pgbouncer/old-lookup-sql.ts';
+import { OLD_LOOKUP_SQL } from '../../../src/features/routing/pgbouncer/old-lookup/sql.ts';
 import { checkColumnOptions } from '../../../src/features/upgrade/check/column-options.ts';
 import { readFacts } from '../../../src/features/upgrade/check/facts.ts';
 import { checkMember, type Trial } from '../../../src/features/upgrade/check/member-check.ts';

@@ -3,7 +3,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, symlinkSync, 
 import { expect, test } from 'vitest';
 import { createDump } from '../../../src/features/dump/create.ts';
 import { repairPooler } from '../../../src/features/probe/repair.ts';
-import { unsafeLookups } from '../../../src/features/routing/pgbouncer/unsafe-lookups.ts';
+import { unsafeLookups } from '../../../src/features/routing/pgbouncer/old-lookup/unsafe.ts';
 import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 import { run, runChecked } from '../../../src/local/process/run.ts';
 import { convertFiles } from '../../../src/setup/adopt/convert-files.ts';

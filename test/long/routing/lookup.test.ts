@@ -16,7 +16,7 @@ import {
   OLD_LOOKUP_CALLERS_SQL,
   OLD_LOOKUP_DATABASES_SQL,
   OLD_LOOKUP_SQL,
-} from '../../../src/features/routing/pgbouncer/old-lookup-sql.ts';
+} from '../../../src/features/routing/pgbouncer/old-lookup/sql.ts';
 import { freePorts } from '../../../src/local/network/ports.ts';
 import { LoneServer, valueAt, withQuery } from '../../support/lone-server.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';

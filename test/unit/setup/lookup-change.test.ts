@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { ANY_AUTH_QUERY, AUTH_QUERY } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
-import { OLD_AUTH_QUERY } from '../../../src/features/routing/pgbouncer/old-lookup-sql.ts';
+import { OLD_AUTH_QUERY } from '../../../src/features/routing/pgbouncer/old-lookup/sql.ts';
 import type { Observation } from '../../../src/setup/observe/facts.ts';
 import { makePlan } from '../../../src/setup/plan/make-plan.ts';
 import { stepsOf } from '../../../src/setup/plan/step.ts';

@@ -3,7 +3,7 @@ import { bytesBehind, holdsEverything } from '../../election/remembered.ts';
 import { containsName, syncSetOf } from '../../election/sync-set.ts';
 import type { Holding } from '../../model/job.ts';
 import { type Memory, revised } from '../../model/memory.ts';
-import { waitsForStandby } from '../../sync/waiting-commits.ts';
+import { waitsForStandby } from '../../model/waiting-commits.ts';
 import { whomToFollow } from '../../topology/whom-to-follow.ts';
 import { type Context, memberOf } from '../context/context.ts';
 import { hasAutomaticElections } from '../questions/election/revocable.ts';

@@ -27,7 +27,7 @@ const INCIDENT = z.object({
   sequence: z.int().min(1),
   event: z.string().optional(),
   summary: z.string(),
-  /** See `Symptom`. Releases before 0.4 drop it from their copies. */
+  /** See `Symptom`. */
   seenOnlyBy: z.string().optional(),
   startedMs: time,
   resolvedMs: time.optional(),
@@ -70,7 +70,6 @@ export const LEDGER = z.object({
   incidents: listOf(INCIDENT),
   silences: listOf(SILENCE),
   roster: listOf(KNOWN_MEMBER),
-  /** Releases before 0.6 drop it from their copies. */
   reminders: listOf(SENT_REMINDER).optional(),
 });
 

@@ -6,6 +6,7 @@ import type { ClusterView } from '../../../core/model/cluster.ts';
 import type { PeerStatus } from '../../../core/model/observation.ts';
 import { seen, type Seen, unknown } from '../../../core/model/seen.ts';
 import { sizeText } from '../../../core/model/units.ts';
+import { waitsForStandby } from '../../../core/model/waiting-commits.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { type ConditionName, CONDITIONS } from '../../health/catalog.ts';
@@ -288,7 +289,7 @@ function synchronousOutlook(best: Contender, { view, field, leader, snapshot }: 
       detail: `An election needs ${needed} of the synchronous standbys, and ${running} can take part.`,
     };
   const commit = view?.members.find(({ name }) => name === leader?.name)?.data.kornak?.synchronousCommit;
-  if (commit === 'off' || commit === 'local')
+  if (commit !== undefined && !waitsForStandby(commit))
     return {
       clause: 'a failover now could lose recent commits',
       isDegraded: true,

@@ -4,7 +4,7 @@ import { orAfter } from '../../../client/time-limits.ts';
 import type { LocalMember } from '../../feature.ts';
 import { jsonRows, selectRow } from '../../query.ts';
 import { AUTH_USER, DATABASES_SQL } from '../../routing/pgbouncer/auth-sql.ts';
-import { UNSAFE_SQL } from '../../routing/pgbouncer/unsafe-lookups.ts';
+import { UNSAFE_SQL } from '../../routing/pgbouncer/old-lookup/unsafe.ts';
 
 interface Contents {
   readonly is_lookup_unsafe: boolean;

@@ -7,11 +7,13 @@ import { probeMember } from '../../../client/members/probe.ts';
 import { databasesText } from '../../../client/operations/survival.ts';
 import { keysFor } from '../../../core/layout/keys.ts';
 import type { Member } from '../../../core/model/cluster.ts';
+import { HOST_ERRORS } from '../../../errors/features/host.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
 import { BACKUP_API } from '../../backup/api.ts';
 import { EtcdProbe } from '../../health/etcd/etcd-probe.ts';
 import { type ServedCertificate, servedCertificates } from '../../health/facts/served-certificate.ts';
 import { sharedSettings } from '../../health/shared-settings.ts';
-import { type MemberSnapshot, OLDER, PARTLY_READ, type Skipped, type Snapshot } from '../../health/snapshot.ts';
+import { type MemberSnapshot, RUNS_PATRONI, PARTLY_READ, type Skipped, type Snapshot } from '../../health/snapshot.ts';
 import { requestStatus } from '../../probe/request.ts';
 import { errorText } from '../../query.ts';
 import { ROUTING_API } from '../../routing/api.ts';
@@ -153,7 +155,7 @@ async function examineMember(member: Member, run: Run): Promise<MemberSnapshot> 
     facts: inspected.inspection?.facts,
     virtualIp: inspected.inspection?.virtual_ip,
     inspection: inspected.inspection,
-    isOlder: inspected.why === OLDER,
+    isOlder: inspected.isOlder === true,
     clock: inspected.clock,
   };
 }
@@ -176,7 +178,7 @@ function unreadSchemas(inspection: MemberSnapshot['inspection']): readonly Skipp
 async function inspect(
   member: Member,
   run: Run,
-): Promise<Partial<Pick<MemberSnapshot, 'inspection' | 'clock'>> & { why?: string }> {
+): Promise<Partial<Pick<MemberSnapshot, 'inspection' | 'clock' | 'isOlder'>> & { why?: string }> {
   const ask = <Body>(call: FeatureCall<Body>, budgetMs: number) =>
     callFeature(run.access, member, { ...call, budgetMs });
   try {
@@ -185,7 +187,10 @@ async function inspect(
     const reading = await ask(MONITOR_API.clock, Math.min(CLOCK_MS, run.leftMs())).catch(() => undefined);
     return { inspection, clock: reading && { minMs: reading.clock_ms - Date.now(), maxMs: reading.clock_ms - sentMs } };
   } catch (error) {
-    return { why: isUnsupported(error) ? OLDER : errorText(error) };
+    if (isUnsupported(error)) return { why: RUNS_PATRONI, isOlder: true };
+    // A member that was stopped during the upgrades can return with any release.
+    const isOlder = error instanceof KornakError && error.problem.code === HOST_ERRORS.invalidResponse.code;
+    return { why: errorText(error), isOlder };
   }
 }
 

@@ -1,6 +1,6 @@
 // The role and function with which PgBouncer looks up passwords.
 import { scramVerifier } from '../../../postgres/access/sql/password-verifier.ts';
-import { HAS_HIDDEN_OLD_LOOKUP, HAS_OLD_LOOKUP, KEEPS_OLD_LOOKUP, OLD_LOOKUP_SQL } from './old-lookup-sql.ts';
+import { HAS_HIDDEN_OLD_LOOKUP, HAS_OLD_LOOKUP, KEEPS_OLD_LOOKUP, OLD_LOOKUP_SQL } from './old-lookup/sql.ts';
 
 export const AUTH_USER = 'kornak_pgbouncer';
 

@@ -1,7 +1,7 @@
 // Carries PgBouncer's lookup functions over an upgrade. They are hidden from pg_dump, on which pg_upgrade relies.
 import { logFailure } from '../../host/problem-of.ts';
 import { AUTH_FUNCTION_SQL, AUTH_USER, LOOKUP_SQL } from '../../routing/pgbouncer/auth-sql.ts';
-import { HAS_OLD_LOOKUP, UNHIDE_OLD_LOOKUP_SQL } from '../../routing/pgbouncer/old-lookup-sql.ts';
+import { HAS_OLD_LOOKUP, UNHIDE_OLD_LOOKUP_SQL } from '../../routing/pgbouncer/old-lookup/sql.ts';
 import { inEachDatabase } from '../check/facts.ts';
 import type { Site } from '../journal.ts';
 import type { PgUpgrade } from './pg-upgrade.ts';

@@ -3,7 +3,7 @@ import { containsName, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
 import { needsReindex } from '../../../model/fitness.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
-import { waitsForStandby } from '../../../sync/waiting-commits.ts';
+import { waitsForStandby } from '../../../model/waiting-commits.ts';
 import { type Context, memberOf } from '../../context/context.ts';
 import { LIMITS, RELOADS_UPSTREAM } from '../../context/limits.ts';
 import { unfitOf } from '../server/unfit.ts';

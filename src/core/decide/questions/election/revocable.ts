@@ -3,7 +3,7 @@
 import { containsName, syncSetOf } from '../../../election/sync-set.ts';
 import type { ClusterView, LeaderKey, MemberData } from '../../../model/cluster.ts';
 import type { LeaderToWatch } from '../../../model/leader-signs.ts';
-import { waitsForStandby } from '../../../sync/waiting-commits.ts';
+import { waitsForStandby } from '../../../model/waiting-commits.ts';
 import { upstreamOf } from '../../../topology/upstream.ts';
 import { type Context, memberOf } from '../../context/context.ts';
 

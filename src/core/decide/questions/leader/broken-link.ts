@@ -7,7 +7,7 @@ import type { LinkDoubt } from '../../../model/memory/server.ts';
 import { known } from '../../../model/seen.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
 import { isSameName } from '../../../sync/sync-names.ts';
-import { waitsForStandby } from '../../../sync/waiting-commits.ts';
+import { waitsForStandby } from '../../../model/waiting-commits.ts';
 import type { Context } from '../../context/context.ts';
 
 /** With one standby, nothing shows at which end the fault is. */

@@ -9,7 +9,7 @@ import type { Crash } from '../../../model/memory/crash.ts';
 import type { PeerStatus } from '../../../model/observation.ts';
 import { known } from '../../../model/seen.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
-import { waitsForStandby } from '../../../sync/waiting-commits.ts';
+import { waitsForStandby } from '../../../model/waiting-commits.ts';
 import { type Context, controlOf, type HeldLease, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import { isStandbyClusterTerm } from '../../context/standby-cluster.ts';

@@ -2,7 +2,7 @@
 // etcd, it cannot learn that, and would serve stale reads until its deadline. It stops after `retry_timeout` instead.
 import type { PrimaryStatus } from '../../../model/local-postgres.ts';
 import { isSameName } from '../../../sync/sync-names.ts';
-import { waitsForStandby } from '../../../sync/waiting-commits.ts';
+import { waitsForStandby } from '../../../model/waiting-commits.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 

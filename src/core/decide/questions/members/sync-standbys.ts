@@ -5,7 +5,7 @@ import { UPGRADE } from '../../../model/restore.ts';
 import { allowsSite, type SitePolicy, sitePolicyOf } from '../../../model/sites.ts';
 import { isNeverSync } from '../../../model/sync-tags.ts';
 import { isSameName } from '../../../sync/sync-names.ts';
-import { waitsForStandby } from '../../../sync/waiting-commits.ts';
+import { waitsForStandby } from '../../../model/waiting-commits.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 

@@ -9,7 +9,7 @@ import type { RemoteServer } from '../../../model/inspection.ts';
 import { comparePositions } from '../../../model/lsn.ts';
 import { sizeText } from '../../../model/units.ts';
 import { parseSyncNames } from '../../../sync/sync-names.ts';
-import { waitsForStandby } from '../../../sync/waiting-commits.ts';
+import { waitsForStandby } from '../../../model/waiting-commits.ts';
 import { sameUpstream } from '../../../topology/upstream.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';

@@ -3,7 +3,7 @@
 import { probedPosition } from '../../../election/contenders.ts';
 import { containsName } from '../../../election/sync-set.ts';
 import { hasWalCheckFailed } from '../../../model/memory/wal.ts';
-import { waitsForStandby } from '../../../sync/waiting-commits.ts';
+import { waitsForStandby } from '../../../model/waiting-commits.ts';
 import { releaseStep } from '../../actions/release.ts';
 import { type Context, controlOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';

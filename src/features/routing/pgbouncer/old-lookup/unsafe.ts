@@ -1,6 +1,6 @@
 // Finds lookup functions that Kornak 0.3 or older created under a database's default role or default privileges.
-import type { LocalMember } from '../../feature.ts';
-import { AUTH_USER, DATABASES_SQL } from './auth-sql.ts';
+import type { LocalMember } from '../../../feature.ts';
+import { AUTH_USER, DATABASES_SQL } from '../auth-sql.ts';
 
 /** Whoever can replace the function decides which passwords PgBouncer accepts. Whoever can call an old one reads every verifier. */
 export const UNSAFE_SQL = `SELECT FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace, pg_roles r
