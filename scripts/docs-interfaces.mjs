@@ -27,7 +27,7 @@ const featureRoutes = [
   ...features.flatMap(({ name, routes }) => below(name, routes)),
   ...below(':feature', TASK_ROUTES),
 ];
-const rowOf = ({ method, path, doc }) => [code(`${method} ${path}`), doc.replaceAll('|', '\|')];
+const rowOf = ({ method, path, doc }) => [code(`${method} ${path}`), doc.replaceAll('|', '\\|')];
 const featureRows = featureRoutes.filter((it) => !isInternal(it)).map(rowOf);
 const internalRows = [...agentRoutes, ...featureRoutes].filter(isInternal).map(rowOf);
 

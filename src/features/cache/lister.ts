@@ -84,7 +84,8 @@ export class Lister {
   }
 
   #isDue({ allocations }: Counters, isUrgent: boolean): boolean {
-    const [list, { endedMs = 0, tookMs = 0 } = {}] = [this.#list, this.#last];
+    const list = this.#list;
+    const { endedMs = 0, tookMs = 0 } = this.#last ?? {};
     const restMs = tookMs * REST_FACTOR[isUrgent ? 'urgent' : 'usual'];
     if (this.#context.clock.bootMs() < endedMs + restMs || !mayWrite(this.#context)) return false;
     if (list === undefined) return true;

@@ -48,7 +48,8 @@ export function changedSettings(before: string, after: string): readonly string[
 /** An empty section counts, because `firewall: {}` turns the firewall on. */
 function differences(before: unknown, after: unknown, path: readonly string[]): readonly string[] {
   if (isDeepStrictEqual(before, after)) return [];
-  const [was = {}, is = {}] = [before, after];
+  const was = before === undefined ? {} : before;
+  const is = after === undefined ? {} : after;
   if (!isRecord(was) || !isRecord(is)) return [path.join('.')];
   const keys = Object.keys({ ...was, ...is });
   return keys.length === 0 ? [path.join('.')] : keys.flatMap((key) => differences(was[key], is[key], [...path, key]));

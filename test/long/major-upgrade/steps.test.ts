@@ -158,8 +158,8 @@ describe.skipIf([14, 18].some((version) => binDirOf(version) === undefined))(
       const [sender, copy] = [new Sender(key), { ...next, dataDir: `${dir}/copy` }];
       const copyJournal = await journalOf(copy);
       await sender.offer({ dir: upgrade.oldDir, major: 14 }, { dir: upgrade.newDir, major: 18 });
-      const early = await linkEarly(copy, 18);
-      await receive(copy, 18, async (name) => unseal(key, name, await sender.part(name)), early);
+      const linked = await linkEarly(copy, 18);
+      await receive(copy, 18, async (name) => unseal(key, name, await sender.part(name)), linked);
       await completeNew(copy, copyJournal, copy.dataDir, settings);
       await switchToNew(copy, copyJournal);
       expect(existsSync(`${dir}/copy.before-18/global/pg_control`)).toBe(false);

@@ -137,7 +137,9 @@ test.skipIf(!HAS_PGBACKREST)(
       expect(await from.findPrimary(), SECOND_PRIMARY).toBeUndefined();
       expect((await backupStatus(await to.primary())).archive).not.toBeNull();
       expect(await from.storeValue('kornak/features/backup/standby')).toBeDefined();
-      [from, to] = [to, from];
+      const demoted = from;
+      from = to;
+      to = demoted;
     }
 
     await load.stop();

@@ -184,7 +184,9 @@ async function untilThirdRequest(run: Run, outage: Planted): Promise<void> {
   const { shop } = run;
   while (shop.harmed === 0) await run.step(false);
   const lastsUntil = run.now + (outage.lasts ?? 0);
-  for (let [harmed, at] = [shop.harmed, run.now]; harmed < HARMED_MIN || at < lastsUntil;) {
+  let { harmed } = shop;
+  let at = run.now;
+  while (harmed < HARMED_MIN || at < lastsUntil) {
     await run.step(false);
     if (shop.harmed > harmed) [harmed, at] = [shop.harmed, run.now];
   }

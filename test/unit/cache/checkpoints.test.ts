@@ -7,7 +7,9 @@ import { healthyView } from '../../support/alert-builders.ts';
 /** `shareAt` is how fast pages become dirty at a second, as a share of the disk's speed. */
 function prepare(backlogS: number, shareAt: (second: number) => number, stallMs = 0) {
   const rounds = [];
-  for (let [nowS, nextS] = [0, backlogS]; needsAnother(rounds);) {
+  let nowS = 0;
+  let nextS = backlogS;
+  while (needsAnother(rounds)) {
     const tookS = nextS;
     nextS = tookS * shareAt(nowS + tookS / 2);
     nowS += tookS;

@@ -530,9 +530,9 @@ describe('a replica with WAL that the leader lacks', () => {
 
     test('leads only if an operator names it', () => {
       const vacant = { leader: undefined, history: view().history, votes: [voteOf('a', 1_000)] };
-      const waited = { candidateSinceMs: NOW_MS - LIMITS.successorFirstMs };
+      const mem = waited(LIMITS.successorFirstMs);
       const rules = [{}, forced('c'), forced('a')].map(
-        (request) => ahead({ ...vacant, ...request }, { vacancy: RELEASED }, waited).rule,
+        (request) => ahead({ ...vacant, ...request }, { vacancy: RELEASED }, mem).rule,
       );
       expect(rules).toEqual(['K10', 'V62', 'V80']);
     });

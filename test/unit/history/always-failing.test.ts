@@ -43,7 +43,10 @@ async function warnings(events: string, every: number) {
   let watch = newWatch();
   for (const event of events) {
     EVENTS[event]?.(server);
-    if (event === 'F') [watch] = [newWatch(), server.failOver()];
+    if (event === 'F') {
+      watch = newWatch();
+      server.failOver();
+    }
     for (let slice = 0; slice < every; slice += 1) {
       const recorded = server.record((at += SLICE_MS), (line) =>
         poolRefusalsIn(line, 'pg1', [{ key: 'billing\tshop' }]),

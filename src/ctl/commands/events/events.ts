@@ -32,7 +32,9 @@ async function follow(
 ): Promise<void> {
   const { terminal } = session;
   terminal.progress(undefined);
-  for (let [before, wasUnreachable] = [first, false]; !terminal.isOutputClosed;) {
+  let before = first;
+  let wasUnreachable = false;
+  while (!terminal.isOutputClosed) {
     await terminal.sleep(PACE_MS);
     const reading = await tryRead(cluster, session);
     if ('why' in reading && !wasUnreachable) terminal.talk(`${reading.why}; retrying`);
