@@ -195,7 +195,10 @@ describe.skipIf(NEEDS_PROXIES[0])('HAProxy', () => {
     const socket = join(rig.dir, 'strict');
     const strict = createServer((client) =>
       client.once('data', (line) => {
-        if (line.includes('check-addr')) return void client.end('Invalid port\n');
+        if (line.includes('check-addr')) {
+          client.end('Invalid port\n');
+          return;
+        }
         const upstream = connect(join(rig.dir, 'socket'));
         upstream.on('error', () => client.destroy()).pipe(client.on('error', () => undefined));
         upstream.write(line);

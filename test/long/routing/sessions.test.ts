@@ -22,7 +22,11 @@ async function avoiding<Result>(
   const send = `node -e 'process.stdin.pipe(net.connect("${HAPROXY_SOCKET}")).pipe(process.stdout)'`;
   const weigh = (weight: number) => proxy.run(send, `set weight replicas/${replica.name} ${weight}\n`);
   await weigh(0);
-  return work().finally(() => weigh(1));
+  try {
+    return await work();
+  } finally {
+    await weigh(1);
+  }
 }
 
 describe.skipIf(installedMissing())('sessions through the installed proxies', () => {

@@ -13,6 +13,11 @@ function backupProblem({ code }: { readonly code: string }, change: Change = {})
   };
 }
 
+function withOutdatedStatement({ a }: Change): Change {
+  const trends = { minutes: [], cores: 2, ...a?.facts?.trends, has_outdated_statements: true };
+  return { a: { ...CAUSES.pooled_statement_outdated.a, facts: { trends } } };
+}
+
 const OLD_HORIZON = { kind: 'replication slot', name: 'cdc', age: 2e7, unchanged_seconds: 9_000 } as const;
 
 /** For each covered condition and each alert that covers it: what the problem has become. */
@@ -28,6 +33,10 @@ const WORSE: Partial<Record<ConditionName, Readonly<Record<string, Change>>>> = 
     vacuum_held_back: { a: { ...CAUSES.slot_abandoned.a, ...holders({ horizons: [OLD_HORIZON] }) } },
     slot_lost: slot(0, 'lost'),
     slot_gap: { ...slot(0, 'lost', { type: 'logical', name: 'feed' }), ...CAUSES.slot_gap },
+  },
+  pooled_statement_outdated: {
+    requests_failing: withOutdatedStatement(CAUSES.requests_failing),
+    always_failing: withOutdatedStatement(CAUSES.always_failing),
   },
   virtual_ip_duplicate: {
     virtual_ip_unreachable: { ...CAUSES.virtual_ip_duplicate, b: { virtualIp: { error: 'ECONNRESET' } } },
