@@ -168,8 +168,6 @@ function poolSettings(options: PgbouncerOptions): Settings {
     ...(supportsPreparedStatements(version) && { max_prepared_statements: 200 }),
     // The pools have no common limit. With the default of 10 minutes, idle ones use up max_connections.
     server_idle_timeout: 5,
-    // After a migration, a shared prepared statement can fail until its connection ends. The default is an hour.
-    server_lifetime: 60,
     ignore_startup_parameters: 'extra_float_digits',
     // After one failed connection, PgBouncer makes no other for this long. The default is 15 s.
     server_login_retry: 0.1,
