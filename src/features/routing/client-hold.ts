@@ -26,10 +26,13 @@ const POOLER_PATIENCE = 3;
 /** A router may have paused late, so a transaction that it waits for can be younger than the drain. */
 const LONG_TRANSACTION_MS = 1_000;
 const SQL_MS = 1_000;
-/** A failed transaction has no xact_start, so it counts at any age. A session with track_activities off has no state_change either. */
+/**
+ * A failed transaction has no xact_start, so it counts at any age. A procedure that commits in a loop has an old state_change.
+ * A session with track_activities off has neither.
+ */
 const LONG_TRANSACTIONS = `select from pg_stat_activity
   where backend_type = 'client backend' and pid <> pg_backend_pid() and state is distinct from 'idle'
-    and (state ~ 'aborted' or coalesce(xact_start, state_change, backend_start) < now() - $1 * interval '1 ms') limit 1`;
+    and (state ~ 'aborted' or coalesce(least(xact_start, state_change), backend_start) < now() - $1 * interval '1 ms') limit 1`;
 
 export class ClientHold {
   readonly #context: FeatureContext<'routing'>;

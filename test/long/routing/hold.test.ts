@@ -90,6 +90,13 @@ describe.skipIf(NEEDS_PROXIES[0])('a cluster behind HAProxy and PgBouncer', () =
     await expect(switchOver(cluster)).rejects.toThrow('503 Switchover failed');
 
     await client.query('rollback');
+    const batch = client
+      .query('do $$ begin loop perform pg_sleep(0.05); commit; end loop; end $$')
+      .catch((error) => error.code);
+    await expect(switchOver(cluster)).rejects.toThrow('503 Switchover failed');
+
+    await leader.sql("select pg_cancel_backend(pid) from pg_stat_activity where query like 'do $$%'");
+    expect(await batch).toBe('57014');
     expect(await switchOver(cluster)).not.toBe(leader);
     expect(await leader.log()).toContain('KN0468');
   });
