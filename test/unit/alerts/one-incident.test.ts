@@ -36,13 +36,18 @@ test('an alert that outlasts the first opens its own after a minute, and one tha
   expect(queued([ended, alert('commits_blocked', 31)], 46)).toEqual(['commits_blocked']);
 });
 
-test('a silenced alert stands for no other', () => {
+test('two primaries always open an incident', () => {
+  const alerts = [alert('proxy_failing', 0, { stages: SENT }), alert('multiple_primaries', 1)];
+  expect(queued(alerts, 15)).toEqual(['multiple_primaries']);
+});
+
+test.each([{}, SENT])('a silenced alert stands for no other: %j', (stages) => {
   const silences = [{ id: 's', alert: 'no_primary', member: '', reason: '', endsMs: 99_000, keepMs: 99_000 }];
-  const incidents = [alert('no_primary', 0), alert('disk_full', 0)];
+  const incidents = [alert('no_primary', 0, { stages }), alert('disk_full', 0)];
   const result = withQueued(
     ledger({ incidents, silences }),
     [{ id: 'c', type: 'pagerduty', minSeverity: 'critical' }],
     0,
   );
-  expect(result.incidents.map(({ stages }) => stages)).toEqual([{}, { c: STAGE.queued }]);
+  expect(result.incidents.map((each) => each.stages)).toEqual([stages, { c: STAGE.queued }]);
 });

@@ -58,12 +58,15 @@ export function withQueued(ledger: Ledger, channels: readonly Subscriber[], nowM
  * Whether the channel has an incident for the same problem: an alert that began at about the same time, and is at least as urgent.
  * The time decides and not the cause, because an incident that someone has acknowledged must not hide an outage hours later.
  */
-function isPagedFor({ incidents }: Ledger, incident: Incident, channel: string, nowMs: number): boolean {
+function isPagedFor(ledger: Ledger, incident: Incident, channel: string, nowMs: number): boolean {
+  // Two primaries lose data with every minute, whatever else is wrong.
+  if (incident.alert === 'multiple_primaries') return false;
   const lasts = ({ resolvedMs }: Incident): boolean =>
     resolvedMs === undefined || (incident.startedMs < resolvedMs && Math.abs(nowMs - resolvedMs) < ENDING_MS);
-  return incidents.some(
+  return ledger.incidents.some(
     (other) =>
       other.stages[channel] !== undefined &&
+      !isSilenced(ledger, other, nowMs) &&
       CONDITIONS[other.alert].isSentOnce !== true &&
       urgencyOf(other) >= urgencyOf(incident) &&
       Math.abs(other.startedMs - incident.startedMs) <= RELATED_MS &&
