@@ -33,6 +33,13 @@ export function startUnit(unit: string): string {
   return shellCommand('systemctl', 'start', unit);
 }
 
+/** A new agent that refuses the member's file would leave a primary to its guard, so the file is checked first. */
+export function replaceAgent(unit: string): string {
+  const mainPid = shellCommand('systemctl', 'show', '--property=MainPID', '--value', unit);
+  const signal = shellCommand('systemctl', 'kill', '--kill-who=main', '--signal=USR2', unit);
+  return `kornak --check-upgrade "$(${mainPid})" && ${signal}`;
+}
+
 /** The members of a cluster are installed alike, so any of them can name the unit of one that is down. */
 export function agentUnit({ members }: Pick<Snapshot, 'members'>): string {
   const unit = members.map(({ inspection }) => inspection?.agent_unit).find((name) => typeof name === 'string');

@@ -14,7 +14,7 @@ import {
   type Symptoms,
   wholeCluster,
 } from '../condition.ts';
-import { agentUnit, bySetup, ctl, restartEtcd } from '../fixes.ts';
+import { agentUnit, bySetup, ctl, replaceAgent, restartEtcd } from '../fixes.ts';
 import { type MemberSnapshot, type Snapshot, startupOf } from '../snapshot.ts';
 import { dropHazard, unregisterCommand, unregisterSteps } from '../../../postgres/access/conf/debian-clusters.ts';
 import { whileMixed } from './releases.ts';
@@ -99,7 +99,7 @@ export const CONSISTENCY_CONDITIONS = {
         snapshot.members.map((member) => [member.name, agentOf(member)]),
         {
           fix: 'Finish the upgrade: install the same version of Kornak on the other members. The command replaces a Kornak agent without stopping PostgreSQL.',
-          commands: [shellCommand('systemctl', 'kill', '--kill-who=main', '--signal=USR2', agentUnit(snapshot))],
+          commands: [replaceAgent(agentUnit(snapshot))],
           ...(snapshot.isFromSetup && UPDATE),
           ...whileMixed(snapshot),
         },

@@ -14,7 +14,7 @@ import {
 import type { MemberFacts } from '../facts/member-facts.ts';
 import type { OutdatedProgram } from '../facts/programs.ts';
 import type { DatabaseAge, VacuumHolder, WorkloadFacts } from '../facts/workload.ts';
-import { ctl, restartEtcd } from '../fixes.ts';
+import { ctl, replaceAgent, restartEtcd } from '../fixes.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { whileMixed } from './releases.ts';
 import { needsReindex } from '../../../core/model/fitness.ts';
@@ -213,7 +213,7 @@ function updateFix(program: OutdatedProgram['program'], member: string, snapshot
     },
     agent: {
       fix: `Replace the agent on ${member}. PostgreSQL keeps running.`,
-      commands: [shellCommand('systemctl', 'kill', '--kill-who=main', '--signal=USR2', unit)],
+      commands: [replaceAgent(unit)],
     },
     etcd: {
       fix: `Restart etcd on ${member} while all other etcd members are healthy.`,
