@@ -27,9 +27,11 @@ const featureRoutes = [
   ...features.flatMap(({ name, routes }) => below(name, routes)),
   ...below(':feature', TASK_ROUTES),
 ];
-const rowOf = ({ method, path, doc }) => [code(`${method} ${path}`), doc.replaceAll('|', '\\|')];
-const featureRows = featureRoutes.filter((it) => !isInternal(it)).map(rowOf);
-const internalRows = [...agentRoutes, ...featureRoutes].filter(isInternal).map(rowOf);
+const requestOf = ({ method, path }) => code(`${method} ${path}`);
+const featureRows = featureRoutes
+  .filter((it) => !isInternal(it))
+  .map((it) => [requestOf(it), it.doc.replaceAll('|', '\\|')]);
+const internalRoutes = [...agentRoutes, ...featureRoutes].filter(isInternal).map(requestOf);
 
 const rest = `# REST API
 
@@ -48,9 +50,9 @@ ${table(['request', 'what'], featureRows)}
 
 ## Internal routes
 
-Members call these on each other. They can change in any release, so do not use them. [openapi.json](../../openapi.json) marks them with ${code('x-internal')}.
+Members call these on each other. They can change in any release, so do not use them. [openapi.json](../../openapi.json) describes them, and marks them with ${code('x-internal')}.
 
-${table(['request', 'what'], internalRows)}
+${internalRoutes.join(', ')}.
 
 ## Metrics
 
