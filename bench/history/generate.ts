@@ -1,11 +1,12 @@
 // Writes two weeks of a busy server's history through the real store. The busiest statements change all the time, which is the worst case.
+import { HOUR_MS } from '../../src/core/basics/magnitudes.ts';
 import type { Count } from '../../src/features/history/details.ts';
 import { SAMPLE_FIELDS, type Series } from '../../src/features/history/model.ts';
 import { TextKeeper } from '../../src/features/history/record/texts.ts';
 import { added, sum } from '../../src/features/history/series.ts';
 import { Directory } from '../../src/features/history/store/directory.ts';
 import { HistoryStore } from '../../src/features/history/store/store.ts';
-import { HOUR_MS, KEPT_MS, startOf, TIERS } from '../../src/features/history/tiers.ts';
+import { KEPT_MS, startOf, TIERS } from '../../src/features/history/tiers.ts';
 import type { QueryUsage, Slice } from '../../src/features/history/usage.ts';
 
 const TEXT = `SELECT "${'column_'.repeat(90)}" FROM orders WHERE id = $1`;

@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import { reasonOf } from '../core/basics/thrown.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
 import { WrongUsage } from '../system/refusal.ts';
 
@@ -107,8 +108,6 @@ function parsed(args: readonly string[]) {
       },
     });
   } catch (error) {
-    throw new WrongUsage(
-      AGENT_ERRORS.invalidArguments({ detail: error instanceof Error ? error.message : String(error) }),
-    );
+    throw new WrongUsage(AGENT_ERRORS.invalidArguments({ detail: reasonOf(error) }));
   }
 }

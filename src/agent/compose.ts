@@ -9,6 +9,7 @@ import { featureRefusals } from '../config/features/feature-settings.ts';
 import type { LocalConfig } from '../config/local-config.ts';
 import { peerAccessOf } from '../config/peer-access.ts';
 import { unusedDynamicKeys } from '../config/review/unused-dynamic-keys.ts';
+import { hasCode, reasonOf } from '../core/basics/thrown.ts';
 import { decide } from '../core/decide/decide.ts';
 import { keysBelow } from '../core/layout/keys.ts';
 import type { JsonRecord } from '../core/basics/json-record.ts';
@@ -20,7 +21,6 @@ import type { Clock } from '../ports/clock.ts';
 import type { ConfigApi } from '../ports/config-api.ts';
 import type { FeatureApi } from '../ports/feature-api.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
-import { reasonOf } from '../postgres/access/base/job-failure.ts';
 import { LocalServer } from '../postgres/local-server.ts';
 import type { PostgresOptions } from '../postgres/access/base/options.ts';
 import { ServedAddress } from '../postgres/access/processes/served-address.ts';
@@ -366,8 +366,7 @@ async function listen(api: ApiServer, { restapi }: LocalConfig): Promise<void> {
   } catch (error) {
     const { host, port } = restapi.listen;
     const detail = reasonOf(error);
-    if ((error as NodeJS.ErrnoException).code === 'EADDRNOTAVAIL')
-      throw new Refusal(AGENT_ERRORS.addressGone({ host }));
+    if (hasCode(error, 'EADDRNOTAVAIL')) throw new Refusal(AGENT_ERRORS.addressGone({ host }));
     const isSocketError =
       error instanceof Error && 'syscall' in error && (error.syscall === 'listen' || error.syscall === 'getaddrinfo');
     throw new Refusal(

@@ -1,5 +1,6 @@
 // Keeps etcd's leadership off the machines that commits depend on (docs/adr/0049). It runs on the leader, beside the HA loop.
 import type { Operations } from '../client/record/operations.ts';
+import { reasonOf } from '../core/basics/thrown.ts';
 import type { Keys } from '../core/layout/keys.ts';
 import type { Observation } from '../core/model/observation.ts';
 import { isUnfinished } from '../core/operations/record.ts';
@@ -8,7 +9,6 @@ import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
 import type { Store } from '../ports/store.ts';
-import { reasonOf } from '../postgres/access/base/job-failure.ts';
 import type { EtcdLeadership } from '../store/etcd-leadership.ts';
 import { logProblem } from './log/log-problem.ts';
 

@@ -1,6 +1,7 @@
 // Saves failsafe grants in the state directory.
 import { join } from 'node:path';
 import { z } from 'zod';
+import { reasonOf } from '../core/basics/thrown.ts';
 import type { Clock } from '../ports/clock.ts';
 import { type GrantFile, type GrantsRead, type ActiveGrant, POSTDATED_MS } from '../ports/grants.ts';
 import { storedFile } from '../system/stored-file.ts';
@@ -56,7 +57,7 @@ async function failureOf(work: () => Promise<unknown>): Promise<string | undefin
     await work();
     return undefined;
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return reasonOf(error);
   }
 }
 

@@ -1,9 +1,9 @@
 // Runs a prepared agent until it exits, and handles signals and uncaught errors.
+import { reasonOf } from '../core/basics/thrown.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
 import { KornakError } from '../errors/kornak-error.ts';
 import { problemFields } from '../errors/problem.ts';
 import type { AgentLog } from './log/agent-log.ts';
-import { reasonOf } from '../postgres/access/base/job-failure.ts';
 import { type Agent, compose, type InitialState } from './compose.ts';
 import { dismissGuard } from './guard/dismiss-guard.ts';
 import { logProblem } from './log/log-problem.ts';

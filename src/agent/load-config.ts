@@ -1,6 +1,7 @@
 import { type Finding, formatFinding } from '../config/finding.ts';
 import { loadAtStart, type Loaded } from '../config/load.ts';
 import type { LocalConfig } from '../config/local-config.ts';
+import { firstFew } from '../core/basics/first-few.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
 import { Refusal } from '../system/refusal.ts';
 import { chooseStateDir } from './state-dir.ts';
@@ -23,6 +24,5 @@ export function stateDirOf({ kornak, postgresql }: LocalConfig): string {
 
 export function refusalFor(findings: readonly Finding[]): Refusal {
   const errors = findings.filter(({ severity }) => severity === 'error').map(formatFinding);
-  const more = errors.length > errorsShown ? [`and ${errors.length - errorsShown} more errors`] : [];
-  return new Refusal(AGENT_ERRORS.invalidConfig({ findings: [...errors.slice(0, errorsShown), ...more].join('\n') }));
+  return new Refusal(AGENT_ERRORS.invalidConfig({ findings: firstFew(errors, errorsShown, 'errors').join('\n') }));
 }

@@ -3,6 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LocalConfig } from '../config/local-config.ts';
+import { reasonOf } from '../core/basics/thrown.ts';
 import { decodeCluster, leaderMember } from '../core/layout/decode-cluster.ts';
 import { keysBelow } from '../core/layout/keys.ts';
 import type { ClusterView, HistoryEntry } from '../core/model/cluster.ts';
@@ -13,7 +14,6 @@ import type { Log } from '../ports/log.ts';
 import type { Store } from '../ports/store.ts';
 import { finishRestore } from '../postgres/access/conf/pending-restore.ts';
 import { decodeControlFile } from '../postgres/access/formats/control-file.ts';
-import { reasonOf } from '../postgres/access/base/job-failure.ts';
 import { joinTimeline } from '../postgres/access/wal/join-timeline.ts';
 import { deadlineIn, poll } from '../system/deadline.ts';
 import { exists } from '../system/write-file.ts';

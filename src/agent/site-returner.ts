@@ -1,5 +1,6 @@
 // Moves the primary back to `kornak.preferred_site`. It runs beside the HA loop and requests a switchover as an operator would.
 import type { Operations } from '../client/record/operations.ts';
+import { reasonOf } from '../core/basics/thrown.ts';
 import type { FailoverRequest } from '../core/model/cluster.ts';
 import type { Observation } from '../core/model/observation.ts';
 import { droppedProblem } from '../core/operations/leader-change.ts';
@@ -8,7 +9,6 @@ import { afterAttempt, dueSiteReturn, NO_SITE_RETURN, noteSiteReturn } from '../
 import { HA_ERRORS } from '../errors/ha.ts';
 import type { Log } from '../ports/log.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
-import { reasonOf } from '../postgres/access/base/job-failure.ts';
 import { Refusal } from '../system/refusal.ts';
 import { logProblem } from './log/log-problem.ts';
 

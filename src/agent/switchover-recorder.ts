@@ -2,6 +2,7 @@
 // It only reads the HA loop's snapshots. The loop never waits for it, and proceeds whether or not the record can be written.
 import { OperationConflict, type OperationRequest, type RunningOperation } from '../client/record/operation.ts';
 import { Operations } from '../client/record/operations.ts';
+import { reasonOf } from '../core/basics/thrown.ts';
 import { scheduledMs } from '../core/model/timestamp.ts';
 import type { ClusterView, FailoverRequest } from '../core/model/cluster.ts';
 import { holdFor } from '../core/operations/holds.ts';
@@ -21,7 +22,6 @@ import type { Store } from '../ports/store.ts';
 import { keysBelow } from '../core/layout/keys.ts';
 import type { LiveConfig } from './settings/live-config.ts';
 import type { AgentLog } from './log/agent-log.ts';
-import { reasonOf } from '../postgres/access/base/job-failure.ts';
 import { deadlineIn, poll } from '../system/deadline.ts';
 import { Refusal } from '../system/refusal.ts';
 import { SiteReturner } from './site-returner.ts';

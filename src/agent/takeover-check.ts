@@ -1,9 +1,9 @@
 // Keeps the agent from renaming a standby that was set up by hand, while its primary's commits wait for the old name.
 import { join } from 'node:path';
+import { reasonOf } from '../core/basics/thrown.ts';
 import type { DynamicConfig } from '../core/settings/dynamic-config.ts';
 import { isSameName, parseSyncNames } from '../core/sync/sync-names.ts';
 import { REPLICATION_ERRORS } from '../errors/replication.ts';
-import { reasonOf } from '../postgres/access/base/job-failure.ts';
 import type { PostgresOptions } from '../postgres/access/base/options.ts';
 import { unfinishedWork } from '../postgres/access/data/unfinished-mark.ts';
 import { awaitedNames, formerConnection } from '../postgres/observe/status/synchronous-name.ts';

@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import type { Environment } from '../config/sources/environment.ts';
 import { loadAtStart } from '../config/load.ts';
+import { reasonOf } from '../core/basics/thrown.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
-import { reasonOf } from '../postgres/access/base/job-failure.ts';
 import { Refusal } from '../system/refusal.ts';
 import { readArguments } from './arguments.ts';
 import { refusalFor } from './load-config.ts';

@@ -1,13 +1,13 @@
 // Holds back the agent of a standby with an upstream if etcd does not know the cluster. Other members may have commits that it lacks.
 import { unlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { reasonOf } from '../core/basics/thrown.ts';
 import { keysBelow } from '../core/layout/keys.ts';
 import type { LocalPostgres } from '../core/model/local-postgres.ts';
 import { lsnToText } from '../core/model/lsn.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Log } from '../ports/log.ts';
 import type { Store } from '../ports/store.ts';
-import { reasonOf } from '../postgres/access/base/job-failure.ts';
 import { confPathOf, type PostgresOptions, programIn } from '../postgres/access/base/options.ts';
 import { isGenerated } from '../postgres/access/conf/postgresql-conf.ts';
 import { inEffect, readSettings } from '../postgres/access/conf/read-settings.ts';

@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import { type Command, CommanderError } from 'commander';
 import { ownVersion } from '../client/own-version.ts';
+import { reasonOf } from '../core/basics/thrown.ts';
 import { declarationOf } from './add-command.ts';
 import { usageProblem } from './base-program.ts';
 import { hasOwnLetters, withGlobalsFirst } from './own-letters.ts';
@@ -112,5 +113,5 @@ export function exitCodeOf(error: unknown, terminal: Terminal): number {
 function commandProblem(error: unknown): Problem {
   if (error instanceof KornakError) return error.problem;
   if (error instanceof CommanderError) return usageProblem(error.message);
-  return CTL_ERRORS.internal({ detail: error instanceof Error ? error.message : String(error) });
+  return CTL_ERRORS.internal({ detail: reasonOf(error) });
 }

@@ -1,4 +1,5 @@
 // A command's first read of a cluster, which tells a mistyped name from an outage.
+import { namesText } from '../core/basics/first-few.ts';
 import type { ClusterView, Member } from '../core/model/cluster.ts';
 import type { Problem } from '../errors/problem.ts';
 import type { ClusterReading, DcsReader, Client } from './client.ts';
@@ -10,8 +11,7 @@ const NAMES_SHOWN_MAX = 20;
 export async function noSuchCluster(cluster: string, { dcs }: { readonly dcs: DcsReader }): Promise<Problem> {
   const names = await dcs.clusters();
   if (names === undefined) return CTL_ERRORS.noSuchCluster({ cluster, clusters: 'unknown (etcd did not list them)' });
-  const more = names.length > NAMES_SHOWN_MAX ? ` and ${names.length - NAMES_SHOWN_MAX} more` : '';
-  return CTL_ERRORS.noSuchCluster({ cluster, clusters: (names.slice(0, NAMES_SHOWN_MAX).join(', ') || 'none') + more });
+  return CTL_ERRORS.noSuchCluster({ cluster, clusters: namesText(names, NAMES_SHOWN_MAX) || 'none' });
 }
 
 /** Throws Refusal if the cluster does not exist. */

@@ -1,3 +1,4 @@
+import { HOUR_MS } from '../core/basics/magnitudes.ts';
 import type { ClusterView } from '../core/model/cluster.ts';
 import { localMinutes } from './output/local-time.ts';
 import { Refusal, WrongUsage } from '../system/refusal.ts';
@@ -15,8 +16,6 @@ export interface ScheduleOptions {
   readonly question: (example: string) => string;
   readonly view: ClusterView;
 }
-
-const HOUR_MS = 3_600_000;
 
 /** Returns the time with its zone, or undefined for "now". Throws Refusal if it is invalid or the cluster is paused. */
 export async function scheduledTime(

@@ -1,8 +1,7 @@
 // Reads every duration on the command line.
+import { MINUTE_MS, DAY_MS } from '../core/basics/magnitudes.ts';
 import { durationMsFromText } from '../core/settings/quantity.ts';
 
-export const MINUTE_MS = 60_000;
-export const DAY_MS = 86_400_000;
 const UNITS: readonly (readonly [name: RegExp, ms: number])[] = [
   [/^(s|secs?|seconds?)$/, 1_000],
   [/^(m|mins?|minutes?)$/, MINUTE_MS],

@@ -1,7 +1,8 @@
 // Reads every time on the command line. A restore to the wrong hour loses data, so `parseTypedTime` guesses nothing.
+import { DAY_MS, MINUTE_MS } from '../core/basics/magnitudes.ts';
 import { RESTORE_ERRORS } from '../errors/features/restore.ts';
 import { WrongUsage } from '../system/refusal.ts';
-import { amountsMs, DAY_MS, MINUTE_MS } from './typed-duration.ts';
+import { amountsMs } from './typed-duration.ts';
 
 const ABSOLUTE =
   /^(?<day>\d{4}[-/.]\d\d?[-/.]\d\d?|\d{8}|today|yesterday|tomorrow)(?:T| | at )(?<hour>\d\d?(?=:)|\d\d):?(?<minute>\d\d)(?::?(?<second>\d\d)(?:[.,](?<fraction>\d{1,9}))?)?(?: ?(?<half>[ap]m)\b)? ?(?<zone>.*)$/i;

@@ -1,5 +1,6 @@
 // Reads an agent's status and cluster view from its REST API. Any field may be missing.
 import { decodeResponse } from '../client/call-agent.ts';
+import { reasonOf } from '../core/basics/thrown.ts';
 import { countField, recordFromJson, recordsField, textField } from '../core/layout/fields.ts';
 import { JOB_KINDS } from '../core/model/job-kinds.ts';
 import type { JsonRecord } from '../core/basics/json-record.ts';
@@ -69,7 +70,7 @@ export async function requestSwitchover(leader: MemberPlace, password: string): 
     });
     return (await answer.text()).trim();
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return reasonOf(error);
   }
 }
 

@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import { reasonOf } from '../core/basics/thrown.ts';
 import { DEMO_ERRORS } from '../errors/demo.ts';
 import type { Problem } from '../errors/problem.ts';
 import { type Action, parseScript } from './script.ts';
@@ -70,6 +71,6 @@ function parse(argv: readonly string[]) {
       },
     }).values;
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return reasonOf(error);
   }
 }

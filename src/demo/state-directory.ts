@@ -15,6 +15,7 @@ import {
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { codeOf } from '../core/basics/thrown.ts';
 import { DEMO_FILE, type DemoRecord } from './demo-record.ts';
 import { isAlive } from '../system/process-table.ts';
 import { DEMO_ERRORS } from '../errors/demo.ts';
@@ -83,7 +84,7 @@ function createOwn(dir: string): boolean {
     chmodSync(dir, 0o755);
     return true;
   } catch (error) {
-    const detail = error instanceof Error && 'code' in error ? String(error.code) : String(error);
+    const detail = codeOf(error) ?? String(error);
     if (detail === 'EEXIST') return false;
     throw new StartError(DEMO_ERRORS.cannotCreateDirectory({ dir, detail }), { cause: error });
   }

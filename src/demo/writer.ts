@@ -1,4 +1,5 @@
 // The demo's client: the lab's row writer on a table that survives in a kept cluster.
+import { reasonOf } from '../core/basics/thrown.ts';
 import { Ledger } from '../local/writer/ledger.ts';
 import { RowWriter } from '../local/writer/row-writer.ts';
 import type { Session, SqlTarget } from '../local/writer/session.ts';
@@ -67,7 +68,7 @@ export class DemoWriter extends RowWriter {
       await super.step(session);
       this.#lastError = undefined;
     } catch (error) {
-      const text = error instanceof Error ? error.message : String(error);
+      const text = reasonOf(error);
       if (!this.isStopped && text !== this.#lastError) this.#onError?.(text);
       this.#lastError = text;
       throw error;

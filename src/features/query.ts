@@ -18,9 +18,5 @@ export async function selectRow<Row>(query: Query, select: string, values: reado
   return row;
 }
 
-export function errorText(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
-
 /** For readings that repeat every few seconds. They share a timeout, because changing it costs their connection a round trip. */
 export const PERIODIC_SQL: SqlOptions = { timeoutMs: 5_000, reusesConnection: true, prepares: true };

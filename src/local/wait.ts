@@ -1,4 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { deadlineIn, poll, within } from '../system/deadline.ts';
+import { PROCESS_CLOCK } from '../system/process-clock.ts';
 
 /** Polls until `ask` returns something other than undefined or false. An exception counts as "not yet". */
 export async function until<T>(
@@ -24,23 +26,16 @@ export async function until<T>(
 
 /** Polls a cheap condition at short intervals. Returns whether it held before the deadline. */
 export async function holdsWithin(condition: () => boolean | Promise<boolean>, withinMs: number): Promise<boolean> {
-  const deadlineMs = performance.now() + withinMs;
-  while (!(await condition())) {
-    if (performance.now() >= deadlineMs) return false;
-    await sleep(10);
-  }
-  return true;
+  const look = async (): Promise<true | undefined> => (await condition()) || undefined;
+  return (await poll(look, 10, deadlineIn(PROCESS_CLOCK, withinMs))) === true;
 }
 
 /** Rejects after `withinMs`. The work itself continues, so the caller has to cancel it. */
 export async function withTimeout<T>(work: Promise<T>, withinMs: number): Promise<T> {
-  let timer: NodeJS.Timeout | undefined;
-  const timeout = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`timeout after ${withinMs} ms`)), withinMs);
-  });
-  try {
-    return await Promise.race([work, timeout]);
-  } finally {
-    clearTimeout(timer);
-  }
+  const done = await within(
+    work.then((value) => ({ value })),
+    deadlineIn(PROCESS_CLOCK, withinMs),
+  );
+  if (done === undefined) throw new Error(`timeout after ${withinMs} ms`);
+  return done.value;
 }

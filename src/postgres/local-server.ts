@@ -1,3 +1,4 @@
+import { reasonOf } from '../core/basics/thrown.ts';
 import type { HistoryEntry } from '../core/model/cluster.ts';
 import type { DivergenceRecord } from '../core/model/divergence-record.ts';
 import { type LocalHealth, NO_SERVER_HEALTH } from '../core/model/health.ts';
@@ -21,7 +22,7 @@ import type { DirectoryFacts } from './disk/protocol.ts';
 import { SavedData } from './jobs/directories/saved-data.ts';
 import { ArchiveShortcut } from './access/wal/archive-shortcut.ts';
 import { newestHistory } from './access/formats/history-file.ts';
-import { JobFailure, reasonOf } from './access/base/job-failure.ts';
+import { JobFailure } from './access/base/job-failure.ts';
 import { runWatched } from './jobs/run/run-watched.ts';
 import { WorkWatch } from './observe/status/work-watch.ts';
 import { isLoginRefusal, loginRefusal } from './access/sql/login-refusal.ts';

@@ -1,5 +1,5 @@
 // The path prefix of the gateway for each etcd version.
-import { recordFromText } from './json-record.ts';
+import { recordFromJson } from '../core/layout/fields.ts';
 
 export type PrefixFound =
   | { readonly kind: 'ok'; readonly prefix: string }
@@ -7,7 +7,7 @@ export type PrefixFound =
 
 /** `versionBody` is the response to GET /version. A response without a version is treated as a recent etcd. */
 export function gatewayPrefix(versionBody: string): PrefixFound {
-  const cluster = recordFromText(versionBody)?.['etcdcluster'];
+  const cluster = recordFromJson(versionBody)?.['etcdcluster'];
   const parts = typeof cluster === 'string' ? /^(\d+)\.(\d+)/.exec(cluster) : null;
   const [major, minor] = [Number(parts?.[1]), Number(parts?.[2])];
   if (parts === null || major > 3 || (major === 3 && minor >= 4)) return { kind: 'ok', prefix: '/v3' };

@@ -1,7 +1,7 @@
 // Interprets one HTTP exchange with the gateway.
+import { recordFromJson } from '../core/layout/fields.ts';
 import { gatewayErrorFrom, provesNoEffect } from './gateway-error.ts';
 import type { Exchange } from './http-line.ts';
-import { recordFromText } from './json-record.ts';
 import type { JsonRecord } from '../core/basics/json-record.ts';
 
 export type Reply =
@@ -14,7 +14,7 @@ export type Reply =
 export function replyFrom(exchange: Exchange): Reply {
   if (exchange.kind !== 'answered') return { kind: 'failed', sent: exchange.kind === 'noAnswer', why: exchange.why };
   const { status, body: text, sentAtMs } = exchange;
-  const body = recordFromText(text);
+  const body = recordFromJson(text);
   if (body === undefined)
     return { kind: 'failed', sent: true, why: `HTTP ${status} without a JSON object: ${text.slice(0, 120)}` };
   const error = gatewayErrorFrom(body);

@@ -4,6 +4,7 @@ import http, { type Agent, type ClientRequest, type IncomingMessage } from 'node
 import https from 'node:https';
 import type { Socket } from 'node:net';
 import { withoutBrackets } from '../core/basics/host-brackets.ts';
+import { codeOf } from '../core/basics/thrown.ts';
 import type { Clock } from '../ports/clock.ts';
 
 export interface Outgoing {
@@ -99,6 +100,6 @@ const reasons: Readonly<Record<string, string>> = {
 };
 
 export function reasonOf(error: Error): string {
-  const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
+  const code = codeOf(error) ?? '';
   return reasons[code] ?? (error.message || code || 'connection failed');
 }

@@ -1,17 +1,5 @@
 // Basic checks that every decoder applies to an endpoint's response before using it.
 
-import { isRecord, type JsonRecord } from '../core/basics/json-record.ts';
-
-/** Undefined: not JSON, or not an object. */
-export function recordFromText(text: string): JsonRecord | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return isRecord(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
 /** The gateway writes 64-bit numbers as strings. Returns undefined for anything but a safe integer. */
 export function int64From(value: unknown): number | undefined {
   if (typeof value === 'string' && !/^-?\d{1,19}$/.test(value)) return undefined;

@@ -1,8 +1,9 @@
 // One message of a watch stream.
+import { recordFromJson } from '../core/layout/fields.ts';
 import type { Revision, WatchEvent } from '../ports/store.ts';
 import { headerFrom, keyValueFrom, textFrom, type Header } from './answers.ts';
 import { gatewayErrorFrom } from './gateway-error.ts';
-import { int64From, listFrom, recordFromText } from './json-record.ts';
+import { int64From, listFrom } from './json-record.ts';
 import type { JsonRecord } from '../core/basics/json-record.ts';
 import { isRecord } from '../core/basics/json-record.ts';
 
@@ -16,7 +17,7 @@ export type WatchMessage =
   | { readonly kind: 'broken'; readonly why: string };
 
 export function watchMessageFrom(line: string): WatchMessage {
-  const body = recordFromText(line);
+  const body = recordFromJson(line);
   if (body === undefined) return { kind: 'broken', why: `watch message is not a JSON object: ${line.slice(0, 120)}` };
   const error = gatewayErrorFrom(body);
   if (error !== undefined) return { kind: 'broken', why: error.message };

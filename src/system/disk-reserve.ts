@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
 import { type FileHandle, open, stat } from 'node:fs/promises';
+import { hasCode } from '../core/basics/thrown.ts';
 
 /** Whatever filled the disk may take the rest of a piece at once, so each later write needs another. */
 const PIECE_BYTES = 512 * 1024;
@@ -39,8 +40,7 @@ export async function withReserve(dir: string, write: () => Promise<void>): Prom
     try {
       return await write();
     } catch (error) {
-      const isFull = error instanceof Error && 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
-      if (!isFull || !(await releasePiece(dir))) throw error;
+      if (!hasCode(error, 'ENOSPC', 'EDQUOT') || !(await releasePiece(dir))) throw error;
     }
   }
 }

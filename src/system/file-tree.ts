@@ -3,6 +3,7 @@
 import type { Dirent } from 'node:fs';
 import { lstat, opendir, rm, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { hasCode } from '../core/basics/thrown.ts';
 import { allEnded } from './all-ended.ts';
 
 export interface TreeEntry {
@@ -23,7 +24,7 @@ const NAMES_PER_READ = 256;
 const UNLINKS_AT_ONCE = 32;
 
 function ignoreMissing(error: unknown): undefined {
-  if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+  if (hasCode(error, 'ENOENT')) return undefined;
   throw error;
 }
 
@@ -49,7 +50,7 @@ async function* walk(dir: string, prefix: string, options: WalkOptions): AsyncGe
 
 /** Whether the process lacks the permission for a file operation. */
 export function isDenied(error: unknown): error is Error & { readonly code: string } {
-  return error instanceof Error && 'code' in error && (error.code === 'EACCES' || error.code === 'EPERM');
+  return hasCode(error, 'EACCES', 'EPERM');
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
+import { reasonOf } from '../core/basics/thrown.ts';
 
 /**
  * Returns the child, or why the system could not start it: no memory, no descriptors for the pipes, or arguments that
@@ -13,6 +14,6 @@ export function spawned<C extends ChildProcess>(start: () => C): C | string {
     child.on('error', () => {}); // The same failure is emitted a moment later.
     return 'too many open files';
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return reasonOf(error);
   }
 }

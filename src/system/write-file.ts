@@ -1,6 +1,7 @@
 import { constants, readFile, stat as statWithCallback } from 'node:fs';
 import { type FileHandle, lstat, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { hasCode } from '../core/basics/thrown.ts';
 import { withReserve } from './disk-reserve.ts';
 
 export interface FileOwner {
@@ -144,5 +145,5 @@ async function hasMode(target: FileTarget): Promise<boolean> {
 }
 
 function isAbsent(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && (error.code === 'ENOENT' || error.code === 'ENOTDIR');
+  return hasCode(error, 'ENOENT', 'ENOTDIR');
 }

@@ -1,4 +1,5 @@
 // Generated load histories.
+import { DAY_MS, MINUTE_MS } from '../../src/core/basics/magnitudes.ts';
 import { explainSql } from '../../src/features/history/explain/explain-sql.ts';
 import type { LoadReport, Mark, Period, Sample } from '../../src/features/history/model.ts';
 import { loadReport } from '../../src/features/history/report/load-report.ts';
@@ -6,7 +7,7 @@ import { memberLoad, memberSamples } from '../../src/features/history/report/mem
 import { added, sum } from '../../src/features/history/series.ts';
 import { Directory } from '../../src/features/history/store/directory.ts';
 import { HistoryStore } from '../../src/features/history/store/store.ts';
-import { DAY_MS, MINUTE_MS, SLICE_MS, startOf } from '../../src/features/history/tiers.ts';
+import { SLICE_MS, startOf } from '../../src/features/history/tiers.ts';
 import { judged, type Judgement } from '../../src/features/history/trouble/judge.ts';
 import { readingOf } from '../../src/features/history/trouble/reading.ts';
 import { NOTHING_USUAL } from '../../src/features/history/trouble/usual.ts';

@@ -1,4 +1,5 @@
 import { standbyMarkerOf } from '../../config/features/backup-commands.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import type { Member } from '../../core/model/cluster.ts';
 import type { FeatureRequest } from '../../core/model/feature-messages.ts';
 import { isUpgradeRun } from '../../core/model/restore.ts';
@@ -6,7 +7,6 @@ import type { Snapshot } from '../../core/model/snapshot.ts';
 import type { RuntimeApi } from '../../ports/runtime-api.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import type { PostgresOptions } from '../../postgres/access/base/options.ts';
 import { localPlace } from '../../postgres/access/sql/sql-places.ts';
 import { readUpgradeFile } from '../../system/upgrade-file.ts';

@@ -1,5 +1,6 @@
 // Supervises the feature host. It runs while a feature is configured or in use, and is restarted with backoff.
 import { isDeepStrictEqual } from 'node:util';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { backOffMs } from '../../core/model/back-off.ts';
 import { Allowance } from '../../api/http/allowance.ts';
 import { exposition, metricsOf } from '../../api/metrics/exposition.ts';
@@ -16,7 +17,6 @@ import { HOST_ERRORS } from '../../errors/features/host.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { FeatureApi } from '../../ports/feature-api.ts';
 import type { Log } from '../../ports/log.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';
 import { logProblem } from '../log/log-problem.ts';
 import { steadyMs } from '../supervise/restart-delay.ts';

@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { getPriority, setPriority } from 'node:os';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import type {
   AgentMessage,
   FeatureRequest,
@@ -11,7 +12,6 @@ import type {
 } from '../../core/model/feature-messages.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import type { Problem } from '../../errors/problem.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { SMALL_MALLOC } from '../../system/child-environment.ts';
 
 export interface HostLimits {

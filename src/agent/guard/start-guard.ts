@@ -3,6 +3,7 @@ import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ALREADY_RUNNING_EXIT_CODE } from '../../guard/protocol.ts';
+import { readAt } from '../../system/read-range.ts';
 
 export interface GuardPlace {
   /** Canonical path: the guard compares it with the kernel's names of working directories. */
@@ -73,14 +74,9 @@ export async function startGuard(
 /** Quotes, on one line, what was appended to the log after `offset`. Never rejects. */
 async function describeOutput(logPath: string, offset: number): Promise<string> {
   try {
-    const log = await open(logPath, readFlags);
-    try {
-      const { buffer, bytesRead } = await log.read(Buffer.alloc(reportedBytesMax), 0, reportedBytesMax, offset);
-      const output = buffer.toString('utf8', 0, bytesRead).replaceAll(/\s+/g, ' ').trim();
-      return output === '' ? `it wrote nothing to ${logPath}` : `output in ${logPath}: ${output}`;
-    } finally {
-      await log.close();
-    }
+    const bytes = await readAt(logPath, offset, reportedBytesMax, readFlags);
+    const output = bytes.toString().replaceAll(/\s+/g, ' ').trim();
+    return output === '' ? `it wrote nothing to ${logPath}` : `output in ${logPath}: ${output}`;
   } catch (error) {
     return `its output could not be read: ${String(error)}`;
   }

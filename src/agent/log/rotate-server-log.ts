@@ -1,13 +1,13 @@
 // Limits the size of postgres.log. PostgreSQL cannot reopen its standard error, so the file is copied and then truncated.
 import { type FileHandle, open, rename, rm, statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { MIB } from '../../core/basics/magnitudes.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import type { Log } from '../../ports/log.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { stderrFile } from '../../postgres/access/logs/log-files.ts';
 import { logSize } from '../../postgres/access/logs/server-log.ts';
 import { exists } from '../../system/write-file.ts';
 
-const MIB = 2 ** 20;
 /** Kept even on a full disk. It fits in one read, and is written into the space that the truncation frees. */
 const TAIL_BYTES = MIB / 2;
 const CHECK_EVERY_MS = 10_000;

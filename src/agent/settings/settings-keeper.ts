@@ -1,9 +1,9 @@
 import { checkCommands } from '../../config/checks/check-commands.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { known } from '../../core/model/seen.ts';
 import type { Snapshot } from '../../core/model/snapshot.ts';
 import { AGENT_ERRORS } from '../../errors/agent.ts';
 import type { Log } from '../../ports/log.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { writeSharedConfig } from '../../postgres/access/conf/shared-config-file.ts';
 import { logProblem } from '../log/log-problem.ts';
 import { oneAfterAnother } from '../one-after-another.ts';

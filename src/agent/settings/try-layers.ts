@@ -1,5 +1,6 @@
 // Tests the PostgreSQL settings of the local or dynamic configuration against those in use.
 import { isDeepStrictEqual } from 'node:util';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { controlledParameter, isFixedParameter } from '../../core/settings/controlled-parameters.ts';
 import { isRecord } from '../../core/basics/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
@@ -7,7 +8,6 @@ import { SETTINGS_ROLES, type SettingsRole } from '../../core/settings/role-sett
 import { serverParameters } from '../../core/settings/server-parameters.ts';
 import { shownValue } from '../../core/settings/setting-problem.ts';
 import type { TrialLine } from '../../core/config-change/settings-trial.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { type Catalogue, readCatalogue } from '../../postgres/jobs/trial/catalogue.ts';
 import { correctParameters } from '../../postgres/jobs/trial/correct-parameters.ts';
 import type { TrialPlace } from '../../postgres/jobs/trial/trial-place.ts';

@@ -1,4 +1,5 @@
 import { accessSync, closeSync, constants, openSync, statSync, writeSync } from 'node:fs';
+import { codeOf } from '../../core/basics/thrown.ts';
 import type { WatchdogState } from '../../core/model/watchdog.ts';
 import type { Watchdog } from '../../ports/watchdog.ts';
 import type { WatchdogIoctl } from './native-ioctl.ts';
@@ -145,5 +146,5 @@ function whyNotWritable(device: string): string | undefined {
 }
 
 function reason(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : String(error);
+  return codeOf(error) ?? String(error);
 }

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { isRecord } from '../../core/basics/json-record.ts';
+import { recordFromJson } from '../../core/layout/fields.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { readInput } from '../../system/read-input.ts';
@@ -42,12 +42,8 @@ async function readBytes(request: IncomingMessage): Promise<Buffer | undefined> 
 }
 
 function objectFrom(written: string, mayBeEmpty: boolean): JsonObject | undefined {
-  try {
-    const value: unknown = JSON.parse(written);
-    return isRecord(value) && (mayBeEmpty || Object.keys(value).length > 0) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = recordFromJson(written);
+  return value !== undefined && (mayBeEmpty || Object.keys(value).length > 0) ? value : undefined;
 }
 
 function isDeeper(value: unknown, depth: number): boolean {

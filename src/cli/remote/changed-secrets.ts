@@ -1,11 +1,11 @@
 // Saves the passwords that a command has changed on the nodes: in the secrets directory, and in its encrypted file.
 import { join } from 'node:path';
 import { secretFromText } from '../../config/sources/secret-files.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { TEAM_ERRORS } from '../../errors/features/team.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { AGENT_ROLES } from '../../features/admin/agent-roles.ts';
-import { errorText } from '../../features/query.ts';
 import type { ClusterSpec } from '../../setup/cluster-file/cluster-spec.ts';
 import { passwordsOnHosts, userPasswordName } from '../../setup/credentials/complete-secrets.ts';
 import { secretsDirOf } from '../../setup/credentials/directory.ts';
@@ -44,7 +44,7 @@ export async function saveChangedSecrets(finished: Finished): Promise<string | u
   if (change === undefined) return undefined;
   return save(change, finished, dir).catch((error: unknown) =>
     [
-      `Warning: ${dir} was not updated: ${errorText(error)}`,
+      `Warning: ${dir} was not updated: ${reasonOf(error)}`,
       ...(error instanceof KornakError ? [`  hint: ${error.problem.hint}`] : []),
       change.remedy,
     ].join('\n'),

@@ -2,11 +2,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Received } from '../../api/agent-api.ts';
 import { featureRefusals } from '../../config/features/feature-settings.ts';
-import { firstFew } from '../../config/review/first-few.ts';
 import { unusedDynamicKeys } from '../../config/review/unused-dynamic-keys.ts';
 import { serverLayer } from '../../config/sources/server-layer.ts';
 import { postgresqlOf } from '../../config/sources/with-shared.ts';
 import { yamlBlock } from '../../config/yaml/yaml-text.ts';
+import { firstFew, NAMED_MAX } from '../../core/basics/first-few.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { changedPaths } from '../../core/config-change/changed-paths.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
@@ -86,10 +86,7 @@ export function planConfigChange(cluster: string, view: ClusterView, wanted: Set
     paths: changedPaths(before, config),
     diff: unifiedDiff(yamlBlock(withoutSecrets(before)), yamlBlock(withoutSecrets(config))),
     warnings: warningsOf(config, view).map((message) => ({ message })),
-    refusal:
-      refusals.length === 0
-        ? undefined
-        : CTL_ERRORS.invalidChange({ detail: firstFew(refusals, (count) => `and ${count} more`).join('; ') }),
+    refusal: refusals.length === 0 ? undefined : CTL_ERRORS.invalidChange({ detail: firstFew(refusals).join('; ') }),
   };
 }
 
@@ -97,7 +94,7 @@ function warningsOf(changed: SettingMap, { members, config: before }: ClusterVie
   const { config, problems } = decodeDynamicConfig(changed);
   const tooMany = tooManyStandbys(config, members);
   return [
-    ...firstFew(problems.map(settingProblemToText), (count) => `and ${count} more values that cannot be used`),
+    ...firstFew(problems.map(settingProblemToText), NAMED_MAX, 'values that cannot be used'),
     ...unusedDynamicKeys(changed),
     ...(tooMany === undefined ? [] : [tooMany]),
     ...(config.pauseToleranceMs > (before.value?.pauseToleranceMs ?? 0) ? [PROXIES_UNCHANGED] : []),

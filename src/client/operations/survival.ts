@@ -1,5 +1,6 @@
 // What a change of primary would not preserve. These are warnings: a failed check never stops an operation.
 import { z } from 'zod';
+import { namesText } from '../../core/basics/first-few.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import { oneLine } from '../../core/basics/one-line.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
@@ -68,6 +69,5 @@ export function databasesText(names: readonly string[]): string {
 }
 
 function firstOf(items: readonly string[], count: number): string {
-  const named = items.slice(0, NAMED_MAX);
-  return oneLine(`${named.join(', ')}${count > named.length ? ` and ${count - named.length} more` : ''}`);
+  return oneLine(namesText(items, NAMED_MAX, count));
 }

@@ -1,6 +1,7 @@
 // Runs one operation and keeps its record. The owner holds the record for as long as etcd has it as running. An expired lease alone
 // does not end that: the owner continues after an outage, unless a conflicting operation has closed the record meanwhile.
 import pLimit from 'p-limit';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import type { TaskProgress } from '../../core/model/task.ts';
 import { admit, changeOf, whyNotCancellable } from '../../core/operations/admission.ts';
 import { excludedBy } from '../../core/operations/kinds.ts';
@@ -355,7 +356,7 @@ function isStoredAs(stored: StoredOperation | undefined, { progress }: Operation
 
 export function operationProblem(kind: string, error: unknown): Problem {
   if (error instanceof KornakError) return error.problem;
-  return OPERATION_ERRORS.unexpected({ kind, detail: error instanceof Error ? error.message : String(error) });
+  return OPERATION_ERRORS.unexpected({ kind, detail: reasonOf(error) });
 }
 
 function abridged({ result, problem, ...record }: OperationRecord): OperationRecord {

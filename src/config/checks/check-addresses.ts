@@ -3,6 +3,7 @@ import { get, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { hasCode } from '../../core/basics/thrown.ts';
 import { bindBriefly, tryConnecting } from '../../system/tcp-probe.ts';
 import { urlHost } from '../../system/url-host.ts';
 import { isWildcard } from '../values/address.ts';
@@ -43,7 +44,7 @@ async function hasLivePostmaster(dataDir: string): Promise<boolean> {
     return true;
   } catch (thrown) {
     // EPERM means that the process exists and belongs to another user.
-    return thrown instanceof Error && 'code' in thrown && thrown.code === 'EPERM';
+    return hasCode(thrown, 'EPERM');
   }
 }
 

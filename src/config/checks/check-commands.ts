@@ -1,6 +1,7 @@
 import { constants } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
+import { hasCode } from '../../core/basics/thrown.ts';
 import type { Observed } from './observed.ts';
 import type { Environment } from '../sources/environment.ts';
 import type { LocalConfig } from '../local-config.ts';
@@ -56,8 +57,7 @@ async function stateOf(path: string): Promise<'executable' | 'not executable' | 
     await access(path, constants.X_OK);
     return 'executable';
   } catch (thrown) {
-    const isMissing =
-      thrown instanceof Error && 'code' in thrown && ['ENOENT', 'ENOTDIR'].includes(String(thrown.code));
+    const isMissing = hasCode(thrown, 'ENOENT', 'ENOTDIR');
     return isMissing ? 'absent' : 'not executable';
   }
 }

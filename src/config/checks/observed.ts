@@ -1,3 +1,4 @@
+import { codeOf } from '../../core/basics/thrown.ts';
 import type { FindingKind, Path } from '../finding.ts';
 
 /** A problem found by checking the configuration against this machine. `unreachable` is an error only with `--strict`. */
@@ -11,5 +12,5 @@ export interface Observed {
 }
 
 export function errorCode(thrown: unknown): string {
-  return thrown instanceof Error && 'code' in thrown ? String(thrown.code) : 'unknown error';
+  return codeOf(thrown) ?? 'unknown error';
 }

@@ -1,8 +1,8 @@
+import { NAMED_MAX } from '../../core/basics/first-few.ts';
 import { isRecord } from '../../core/basics/json-record.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { locate, valueAt } from '../sources/config-document.ts';
 import { isMethodSection } from '../decode/decode-methods.ts';
-import { NAMED_MAX } from './first-few.ts';
 import { finding, type Path } from '../finding.ts';
 import { KNOWN_KEYS, type KeyTree, type KnownKey, OPEN_SECTIONS } from '../settings/known-keys.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';

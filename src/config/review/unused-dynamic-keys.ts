@@ -1,7 +1,7 @@
+import { NAMED_MAX } from '../../core/basics/first-few.ts';
 import { isRecord } from '../../core/basics/json-record.ts';
 import { maskedKey } from '../../core/settings/mask.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
-import { NAMED_MAX } from './first-few.ts';
 import { DYNAMIC_KEYS, type KeyTree, LOCAL_ONLY } from '../settings/known-keys.ts';
 import { looksLikeSecurity, UNKNOWN_SECURITY_KEY } from './security-keys.ts';
 import { suggestedKey, UNKNOWN_KEY } from './suggested-key.ts';

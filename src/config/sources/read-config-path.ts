@@ -2,6 +2,7 @@ import { existsSync, readFile, stat } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { codeOf } from '../../core/basics/thrown.ts';
 import { decodeText, UnsupportedEncoding } from '../../system/decode-text.ts';
 import { finding, type FindingKind } from '../finding.ts';
 import { LENGTH_MAX, TOO_LARGE } from '../yaml/limits.ts';
@@ -51,7 +52,7 @@ async function readOne(path: string): Promise<YamlFile | 'directory'> {
 }
 
 function reasonFor(thrown: unknown): string {
-  const code = thrown instanceof Error && 'code' in thrown ? String(thrown.code) : 'unreadable';
+  const code = codeOf(thrown) ?? 'unreadable';
   const reasons: Readonly<Record<string, string>> = {
     ENOENT: 'there is no such file',
     EACCES: 'permission denied',

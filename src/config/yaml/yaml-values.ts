@@ -1,8 +1,8 @@
 // From the syntax tree to values, in linear time. The library's own conversion searches the document again for every alias.
 import { type Alias, isAlias, isMap, isNode, isPair, isScalar, isSeq, type Pair, type Scalar } from 'yaml';
+import { NAMED_MAX } from '../../core/basics/first-few.ts';
 import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { type Finding, finding, type Location, type Path, pathKey } from '../finding.ts';
-import { NAMED_MAX } from '../review/first-few.ts';
 import { TOO_MANY_VALUES, VALUES_MAX } from './limits.ts';
 import { doubtAbout, strayInScalar, strayTrouble } from './stray-characters.ts';
 import { syntaxTrouble, UnusableYaml, type YamlTrouble } from './yaml-trouble.ts';

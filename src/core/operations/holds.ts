@@ -1,5 +1,6 @@
 // The alerts that each phase of planned work causes by design. An operation stores the hold of its current phase in its record, so that
 // a member that does not know the phase still respects it. The catalog of conditions names the alerts that nothing can hold back.
+import { MINUTE_MS } from '../basics/magnitudes.ts';
 import { countField, isList } from '../layout/fields.ts';
 import { isRecord } from '../basics/json-record.ts';
 
@@ -12,7 +13,6 @@ interface Phase {
   readonly limitMs: number;
 }
 
-const MINUTE_MS = 60_000;
 const MEMBER_AWAY = ['member_down', 'replica_lagging', 'member_cannot_archive'];
 const FEWER_REPLICAS = ['sync_degraded', 'sync_not_remote', 'no_candidate'];
 const NO_WRITES = ['no_primary', 'replica_lagging', 'proxy_failing', 'pool_queue', ...FEWER_REPLICAS];

@@ -1,4 +1,5 @@
 // The limit on one session's private memory. See docs/adr/0071-session-memory-limit.md.
+import { MIB } from '../basics/magnitudes.ts';
 import { booleanFromWord } from './boolean-word.ts';
 import type { Setting } from './declaration.ts';
 import { integerFromText } from './quantity.ts';
@@ -16,7 +17,6 @@ export interface MemorySizes {
   readonly inheritedBytes: number;
 }
 
-const MIB = 2 ** 20;
 const STATED_MIN = 128 * MIB;
 const AUTO_MIN = 256 * MIB;
 /** For the kernel, etcd, the proxies and Kornak. */

@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import { isatty } from 'node:tty';
 import colours from 'picocolors';
 import { oneLine, printable } from '../../core/basics/one-line.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { decodeText, UnsupportedEncoding } from '../../system/decode-text.ts';
 import { ProgressLine } from '../output/progress-line.ts';
 import { Aborted } from './terminal.ts';
@@ -106,9 +107,7 @@ export class RealTerminal implements Terminal {
     } catch (error) {
       if (error instanceof UnsupportedEncoding) throw error;
       if (error instanceof InputTooLarge) throw tooLarge(error);
-      throw new Refusal(
-        CTL_ERRORS.fileUnreadable({ file, detail: error instanceof Error ? error.message : String(error) }),
-      );
+      throw new Refusal(CTL_ERRORS.fileUnreadable({ file, detail: reasonOf(error) }));
     }
   }
 

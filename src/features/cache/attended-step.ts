@@ -1,8 +1,8 @@
 // A step of a preparation. It runs only while its caller keeps asking, so a command that is interrupted leaves no work behind.
 import type { Preparation } from '../../client/operations/preparation-api.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';
 import type { FeatureContext } from '../feature.ts';
-import { errorText } from '../query.ts';
 
 export interface StepWork {
   /** Returns the shortfall. */
@@ -35,7 +35,7 @@ export class AttendedStep {
         this.#cancelTimer?.();
         [this.#running, this.#last] = [undefined, { state: 'done', shortfall }];
       };
-      this.#running = { stopped, ended: this.#work.run(stopped.signal).catch(errorText).then(end) };
+      this.#running = { stopped, ended: this.#work.run(stopped.signal).catch(reasonOf).then(end) };
     }
     return this.follow();
   }

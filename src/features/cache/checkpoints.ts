@@ -2,10 +2,10 @@
 import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { STEP_MS } from '../../client/operations/preparation-api.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { durationText } from '../../core/model/units.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { FeatureContext, LocalMember, Query } from '../feature.ts';
-import { errorText } from '../query.ts';
 import { type CheckpointRound, hasConverged, longPauseText, needsAnother } from './checkpoint-rounds.ts';
 import { fillSegment } from './fill-segment.ts';
 import { isNeverSync } from '../../core/model/sync-tags.ts';
@@ -62,7 +62,7 @@ export class Checkpoints {
       .filter(({ data: { tags } }) => !isNeverLeader(tags) || (isSynchronous && !isNeverSync(tags)))
       .map(({ name }) => name);
     await fillSegment(this.#member, members, signal).catch((error: unknown) =>
-      this.#context.log.log('WARNING', `cannot fill the WAL segment: ${errorText(error)}; the planned stop continues`),
+      this.#context.log.log('WARNING', `cannot fill the WAL segment: ${reasonOf(error)}; the planned stop continues`),
     );
   }
 
@@ -71,7 +71,7 @@ export class Checkpoints {
     const position = async (): Promise<number> => Number((await query(POSITION))[0]?.['bytes']);
     const [before, startedMs, ended] = [await position(), clock.bootMs(), new AbortController()];
     const stall = this.#longestWriteMs(ended.signal).catch((error: unknown) => {
-      log.log('WARNING', `cannot measure the disk's latency during a checkpoint: ${errorText(error)}`);
+      log.log('WARNING', `cannot measure the disk's latency during a checkpoint: ${reasonOf(error)}`);
       return 0;
     });
     await query('CHECKPOINT').finally(() => ended.abort());

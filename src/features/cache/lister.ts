@@ -4,13 +4,14 @@ import { freemem } from 'node:os';
 import { orAfter } from '../../client/time-limits.ts';
 import { featureSettingsOf } from '../../config/features/feature-settings.ts';
 import { PROBE_NAME } from '../../config/features/probe.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { CACHE_ERRORS } from '../../errors/features/cache.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { readLayout } from '../checksums/layout.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
 import { mayWrite } from '../probe/planned.ts';
 import { createOwnDatabase } from '../probe/repair.ts';
-import { errorText, PERIODIC_SQL, selectRow } from '../query.ts';
+import { PERIODIC_SQL, selectRow } from '../query.ts';
 import type { Buffers, ListedFile } from './api.ts';
 import { listBuffers, MEMORY_SHARE } from './list-buffers.ts';
 import { pageCount } from './page-set.ts';
@@ -80,7 +81,7 @@ export class Lister {
     if (this.#member.status()?.isPrimary !== true) throw this.#refusal('it is not the primary');
     return this.#member
       .sql(PERIODIC_SQL, (query) => selectRow<Counters>(query, COUNTERS))
-      .catch((error: unknown) => Promise.reject(this.#refusal(errorText(error))));
+      .catch((error: unknown) => Promise.reject(this.#refusal(reasonOf(error))));
   }
 
   #isDue({ allocations }: Counters, isUrgent: boolean): boolean {
@@ -108,7 +109,7 @@ export class Lister {
       });
       this.#list = { id: randomUUID(), allocations, files };
     } catch (error) {
-      failure = errorText(error);
+      failure = reasonOf(error);
       if (this.#list !== undefined && failure !== this.#last?.failure)
         log.log('WARNING', `cannot list the buffers, so the replicas use the last list: ${failure}`);
     }

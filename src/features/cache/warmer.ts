@@ -1,11 +1,11 @@
 // A replica's side of warming: when it asks for the primary's list, reads it, checks that the pages have stayed, and backs off.
 import { freemem } from 'node:os';
 import { periodic } from '../../api/client.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import type { Member } from '../../core/model/cluster.ts';
 import { durationText, sizeText } from '../../core/model/units.ts';
 import { memoryBytes } from '../../postgres/access/processes/memory.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
-import { errorText } from '../query.ts';
 import type { CacheStatus } from './api.ts';
 import { isLikelySuccessor, isReplayBehind, sourceFor } from './duty.ts';
 import { type BufferList, fetchList } from './fetch-list.ts';
@@ -118,7 +118,7 @@ export class Warmer {
     const before = this.#outcome.reason;
     const waitMs = await this.#warm(round).catch((error: unknown) => {
       const isStopped = round.stopped.signal.aborted;
-      this.#outcome = isStopped ? { state: 'starting' } : { state: 'backoff', reason: errorText(error) };
+      this.#outcome = isStopped ? { state: 'starting' } : { state: 'backoff', reason: reasonOf(error) };
       return isStopped ? SETTLE_MS : ROUND_MS;
     });
     [this.#running, this.#nextMs] = [undefined, clock.bootMs() + waitMs];

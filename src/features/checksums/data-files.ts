@@ -1,6 +1,7 @@
 // Reads the pages of a running server from its disks. Files may grow, shrink or disappear at any moment.
 import { constants, lstat, open, readdir } from 'node:fs/promises';
 import { dirname, extname, join } from 'node:path';
+import { hasCode } from '../../core/basics/thrown.ts';
 import type { Layout } from './layout.ts';
 import { isIntactPage } from './page.ts';
 import { type Page, RELATION_FILE } from './record.ts';
@@ -18,10 +19,6 @@ export interface Chunk {
 const CHUNK_BYTES = 2 ** 20;
 const WASM_PAGE_BYTES = 2 ** 16;
 const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-
-function hasCode(error: unknown, ...codes: readonly string[]): boolean {
-  return codes.includes((error as NodeJS.ErrnoException).code ?? '');
-}
 
 export function ignoreDropped(error: unknown): undefined {
   if (hasCode(error, 'ENOENT')) return undefined;

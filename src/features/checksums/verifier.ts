@@ -1,12 +1,12 @@
 // Runs this member's checksum passes, and keeps its record in etcd. See docs/adr/0069-checksum-passes.md.
 import { isDeepStrictEqual } from 'node:util';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { backOffMs } from '../../core/model/back-off.ts';
 import { sizeText } from '../../core/model/units.ts';
 import { directoryId, hasChecksumFailures } from '../../postgres/observe/health/checksum-failures.ts';
 import { recordPassDamage } from '../../postgres/observe/health/known-damage.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { FeatureContext, HeldKey, LocalMember } from '../feature.ts';
-import { errorText } from '../query.ts';
 import { DataFiles } from './data-files.ts';
 import { readLayout } from './layout.ts';
 import {
@@ -99,7 +99,7 @@ export class Verifier {
       const pauseMs = backOffMs(Math.max(1, this.#failures), RETRY_MS.first, RETRY_MS.max);
       this.#retryAtMs = context.clock.bootMs() + Math.min(pauseMs, context.settings().intervalMs / 2);
       const record = this.#record;
-      const reason = errorText(error);
+      const reason = reasonOf(error);
       if (record?.error !== reason) context.log.log('WARNING', `could not verify the checksums; will retry: ${reason}`);
       if (record !== undefined) await this.#save({ ...record, error: reason });
     }
@@ -251,7 +251,7 @@ export class Verifier {
       (error: unknown) =>
         this.#context.log.log(
           'WARNING',
-          `could not report the result of the checksum pass to the agent: ${errorText(error)}`,
+          `could not report the result of the checksum pass to the agent: ${reasonOf(error)}`,
         ),
     );
   }

@@ -1,7 +1,7 @@
 // A PostgreSQL server on a restored copy. No client of the cluster can reach it, it archives nothing, and it connects nowhere.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { open, rm } from 'node:fs/promises';
+import { open, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
@@ -14,6 +14,7 @@ import { asAccount } from '../../system/as-account.ts';
 import { userEnvironment } from '../../system/child-environment.ts';
 import { deadlineIn, poll } from '../../system/deadline.ts';
 import { childrenOf, isAlive, readProcess, title } from '../../system/process-table.ts';
+import { readAt } from '../../system/read-range.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { programFailure } from '../../system/run-program.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';
@@ -179,14 +180,8 @@ export class CopyServer {
 
   /** The end of the log of the last start. */
   async log(): Promise<string> {
-    const file = await open(this.logPath, 'r');
-    try {
-      const position = Math.max(0, (await file.stat()).size - LOG_TAIL_BYTES);
-      const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(LOG_TAIL_BYTES), position });
-      return buffer.toString('utf8', 0, bytesRead);
-    } finally {
-      await file.close();
-    }
+    const position = Math.max(0, (await stat(this.logPath)).size - LOG_TAIL_BYTES);
+    return (await readAt(this.logPath, position, LOG_TAIL_BYTES)).toString();
   }
 
   /** Shuts down cleanly, or throws. */

@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { memberAt } from '../../client/members/find.ts';
+import { DAY_MS, HOUR_MS } from '../../core/basics/magnitudes.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import { recentSamples } from '../history/cluster-history.ts';
 import type { Sample } from '../history/model.ts';
 import { type CounterReader, sharedCounters } from '../history/record/counters.ts';
-import { DAY_MS, HOUR_MS } from '../history/tiers.ts';
 import { ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import { DASHBOARD_API } from './api.ts';

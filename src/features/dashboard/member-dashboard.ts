@@ -7,6 +7,7 @@ import { periodic } from '../../api/client.ts';
 import { serverTlsOf } from '../../client/server-tls.ts';
 import { EMPTY_DOCUMENT } from '../../config/sources/config-document.ts';
 import { type HostPort, hostPortText, isWildcard } from '../../config/values/address.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { DASHBOARD_ERRORS } from '../../errors/features/dashboard.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { type Problem, problemFields } from '../../errors/problem.ts';
@@ -145,7 +146,7 @@ async function readTls(
     createSecureContext(tls);
     return tls;
   } catch (error) {
-    const detail = error instanceof Error ? error.message : String(error);
+    const detail = reasonOf(error);
     throw new KornakError(DASHBOARD_ERRORS.unusableCertificate({ path: certFile, detail }));
   }
 }

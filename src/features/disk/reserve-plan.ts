@@ -1,5 +1,6 @@
 // Decides how large a reserve should be now. Pure.
 import type { ReserveSetting } from '../../config/features/disk.ts';
+import { MIB } from '../../core/basics/magnitudes.ts';
 import type { Volume } from '../../system/disk-space.ts';
 import type { ReserveFile } from './reserve-file.ts';
 import type { ReservePlace } from './reserve-places.ts';
@@ -15,10 +16,9 @@ export interface ReserveSituation {
   readonly nowMs: number;
 }
 
-const MB = 2 ** 20;
 /** etcd allocates two files of 64 MB, and a start of PostgreSQL needs a few WAL segments. */
-const START_BYTES = 192 * MB;
-const AUTO_BYTES_MAX = 8192 * MB;
+const START_BYTES = 192 * MIB;
+const AUTO_BYTES_MAX = 8192 * MIB;
 /** The time to begin whatever the reserve was released for. */
 const RELEASED_MS = 60_000;
 
@@ -44,5 +44,5 @@ function wantedBytes({ setting, maxWalBytes, use, volume: { totalBytes } }: Rese
   const bytes =
     setting === 'auto' ? Math.max(Math.min(START_BYTES + totalBytes / 100, AUTO_BYTES_MAX), forWal) : setting;
   const most = { postgres: Infinity, etcd: START_BYTES, none: 0 }[use];
-  return Math.floor(Math.min(bytes, most, totalBytes / 5) / MB) * MB;
+  return Math.floor(Math.min(bytes, most, totalBytes / 5) / MIB) * MIB;
 }

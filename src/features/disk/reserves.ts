@@ -1,6 +1,7 @@
 // Keeps this member's reserves at their size, and releases them on request.
 import { rm } from 'node:fs/promises';
 import { isClusterHealthy } from '../../client/members/roles.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { sizeText } from '../../core/model/units.ts';
 import { integerFromText } from '../../core/settings/quantity.ts';
 import { DISK_ERRORS } from '../../errors/features/disk.ts';
@@ -10,7 +11,6 @@ import { type Deadline, deadlineIn } from '../../system/deadline.ts';
 import { volumeOf } from '../../system/disk-space.ts';
 import { OneAtATime } from '../../system/one-at-a-time.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
-import { errorText } from '../query.ts';
 import type { Release } from './api.ts';
 import { readReserve, releaseReserves, resizeReserve } from './reserve-file.ts';
 import { type ReservePlace, reservePlaces } from './reserve-places.ts';
@@ -73,7 +73,7 @@ export class Reserves {
     if (bytes === undefined) return;
     const work = { runAs: this.#member.runAs, deadline: this.#deadline() };
     await (bytes === 0 ? rm(path) : resizeReserve(path, bytes, work)).catch((error: unknown) => {
-      throw new KornakError(DISK_ERRORS.notReserved({ path, detail: errorText(error) }));
+      throw new KornakError(DISK_ERRORS.notReserved({ path, detail: reasonOf(error) }));
     });
     const text = `${this.#context.name} keeps a reserve in ${path} again`;
     if (file?.bytes === 0 && bytes > 0) this.#context.publish({ kind: 'reserve.restored', text, evidence: { bytes } });

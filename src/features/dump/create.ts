@@ -1,8 +1,8 @@
 // Takes a dump. It gets its final name only when every file is complete, and only then do older dumps expire.
 import { readdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { deadlineIn, pause } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { PROBE_NAME } from '../../config/features/probe.ts';

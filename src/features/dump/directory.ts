@@ -1,8 +1,8 @@
 // The dumps of one cluster: PATH/SCOPE/ID, each with manifest.json, roles.sql and one file per database.
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { storedFile } from '../../system/stored-file.ts';
 import { exists } from '../../system/write-file.ts';

@@ -2,7 +2,7 @@
 import { createReadStream } from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
-import { readStart } from '../../system/read-start.ts';
+import { readAt } from '../../system/read-range.ts';
 import { LOOKUP_HEADING } from './old-lookup.ts';
 
 export interface DumpFile {
@@ -38,7 +38,7 @@ const UTF16_MARKS = new Set([0xfffe, 0xfeff]);
 
 /** Throws an Error that says why the file cannot be restored. */
 export async function checkedFile(path: string, signal: AbortSignal): Promise<DumpFile> {
-  const buffer = await readStart(path, 5);
+  const buffer = await readAt(path, 0, 5);
   if (buffer.length < 5) throw new Error('it is empty');
   if (buffer.toString('latin1') === 'PGDMP') return { path, format: 'custom' };
   if (UTF16_MARKS.has(buffer.readUInt16BE(0)))

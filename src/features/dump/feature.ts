@@ -4,12 +4,12 @@ import {
   type StartedOperation,
   type Work,
 } from '../../client/record/operation.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { operationText } from '../../core/operations/record.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { OPERATION_ERRORS } from '../../errors/operations.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Feature, FeatureMetric } from '../feature.ts';
 import { metric } from '../metrics.ts';

@@ -1,5 +1,6 @@
 // Restores a dump for another owner as an import does: an unprivileged user loads it, and the database's owner gets every object.
 import { isDeepStrictEqual } from 'node:util';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { identifier } from '../../core/model/sql-quote.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
@@ -31,7 +32,7 @@ import {
   stagingFor,
 } from '../import/staging/staging.ts';
 import { asSuperuser, clientOf, forCleanUp } from '../import/target.ts';
-import { errorText, selectRow } from '../query.ts';
+import { selectRow } from '../query.ts';
 import type { Job } from './as-dumped.ts';
 import { committing } from './commit.ts';
 import { fillViews, JOBS, type Restored } from './load.ts';
@@ -160,7 +161,7 @@ async function tidy({ target }: Job, staging: Staging): Promise<readonly string[
     return notes;
   } catch (error) {
     return [
-      `could not remove a role or an earlier database whose name starts with kornak_dump_restore: ${errorText(error)}`,
+      `could not remove a role or an earlier database whose name starts with kornak_dump_restore: ${reasonOf(error)}`,
     ];
   }
 }

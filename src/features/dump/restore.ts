@@ -1,8 +1,8 @@
 // Restores one database or one table. Everything is loaded into a scratch database first, so a failure changes nothing.
 import { join } from 'node:path';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { identifier, literal } from '../../core/model/sql-quote.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { readCatalog, roleNamed } from '../admin/roles/catalog.ts';
 import { usersOf } from '../admin/roles/change.ts';

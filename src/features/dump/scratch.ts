@@ -1,7 +1,7 @@
 // The database into which a dump is loaded before anything gets its final name.
 import { randomBytes } from 'node:crypto';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { identifier, literal } from '../../core/model/sql-quote.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { isOver } from '../../system/deadline.ts';
 import type { Query } from '../feature.ts';
 import { dropSubscriptions } from '../import/staging/staging.ts';

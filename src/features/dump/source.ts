@@ -1,8 +1,8 @@
 // Finds and checks the file that a restore reads.
 import { readFile, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { listDumps, ROLES } from './directory.ts';
 import { checkedFile, type DumpFile } from './dump-file.ts';

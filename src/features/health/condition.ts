@@ -1,4 +1,5 @@
 // How a condition is declared. See catalog.ts for the list.
+import { firstFew } from '../../core/basics/first-few.ts';
 import type { MemberFacts } from './facts/member-facts.ts';
 import { limitsOf, type MemberSnapshot, type Snapshot } from './snapshot.ts';
 import type { Thresholds } from './thresholds.ts';
@@ -116,6 +117,5 @@ const LISTED_MAX = 5;
 
 /** One summary for several problems. Undefined if there are none. */
 export function listText(problems: readonly string[]): string | undefined {
-  const more = problems.length > LISTED_MAX ? [`and ${problems.length - LISTED_MAX} more`] : [];
-  return problems.length === 0 ? undefined : [...problems.slice(0, LISTED_MAX), ...more].join('; ');
+  return problems.length === 0 ? undefined : firstFew(problems, LISTED_MAX).join('; ');
 }

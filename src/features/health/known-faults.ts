@@ -1,7 +1,7 @@
 // The known faults of PgBouncer's and pgBackRest's versions. The plan, doctor and `setup init` warn of them, and refuse nothing. Pure.
 import { isIP } from 'node:net';
 import { BUCKET_TYPES, type Storage, storageTypesOf } from '../../config/features/backup-repository.ts';
-import { isAtLeast } from '../repository/pgbackrest/run.ts';
+import { isAtLeast } from '../../core/basics/version-order.ts';
 
 /** What a cluster does with the programs. */
 export interface Usage {

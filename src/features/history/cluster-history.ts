@@ -1,6 +1,7 @@
 // Reads the history of a whole cluster from its members. kornakctl and the dashboard share it.
 import type { Client } from '../../client/client.ts';
 import { callFeature, type FeatureCall, isUnsupported } from '../../client/feature-client.ts';
+import { HOUR_MS } from '../../core/basics/magnitudes.ts';
 import type { Member } from '../../core/model/cluster.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -10,7 +11,7 @@ import type { ClusterGrowth, LoadReport, NextStep, Period, Sample } from './mode
 import { isQuery } from './record/stored-text.ts';
 import { loadReport } from './report/load-report.ts';
 import { top } from './series.ts';
-import { HOUR_MS, SLICE_MS, startOf, type Steps, stepsOf, TIERS } from './tiers.ts';
+import { SLICE_MS, startOf, type Steps, stepsOf, TIERS } from './tiers.ts';
 
 export interface HistorySource extends Pick<Client, 'callApi'> {
   readonly members: readonly Member[];

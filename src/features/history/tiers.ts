@@ -1,9 +1,7 @@
 // How long the history is kept at each resolution. With the texts, marks and sizes, the limits add up to 199 MB.
+import { MINUTE_MS, HOUR_MS, DAY_MS } from '../../core/basics/magnitudes.ts';
 import type { Period } from './model.ts';
 
-export const MINUTE_MS = 60_000;
-export const HOUR_MS = 60 * MINUTE_MS;
-export const DAY_MS = 24 * HOUR_MS;
 export const KEPT_MS = 14 * DAY_MS;
 export const SLICE_MS = 10_000;
 

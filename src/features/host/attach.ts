@@ -1,5 +1,6 @@
 // Runs the host as a child of the agent, and speaks the protocol in core/model/feature-messages.ts.
 import { isDeepStrictEqual } from 'node:util';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import type {
   AgentMessage,
   FeatureReply,
@@ -11,7 +12,6 @@ import type {
 } from '../../core/model/feature-messages.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import type { Log } from '../../ports/log.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { etcdOptionsOf } from '../../store/etcd-access.ts';
 import { EtcdStore } from '../../store/etcd-store.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';

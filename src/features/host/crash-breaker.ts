@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import type { Shape } from '../../client/endpoint.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { problemFields } from '../../errors/problem.ts';
@@ -12,7 +13,6 @@ import type { FailedBackend } from '../../postgres/access/base/sql-failure.ts';
 import { SqlFailure } from '../../postgres/access/base/sql-failure.ts';
 import { type BackgroundWork, type CrashBreaker, SUSPENDED_WORK, type SuspendedWork } from '../background-work.ts';
 import type { FeatureKeys } from '../feature.ts';
-import { errorText } from '../query.ts';
 
 export interface BreakerParts {
   readonly member: string;
@@ -180,7 +180,7 @@ export class SharedCrashBreaker implements CrashBreaker {
     const failed =
       (what: string) =>
       (error: unknown): [] => {
-        this.#parts.log.log('DEBUG', `could not ${what}; will retry: ${errorText(error)}`);
+        this.#parts.log.log('DEBUG', `could not ${what}; will retry: ${reasonOf(error)}`);
         return [];
       };
     const failures = this.#failures;

@@ -2,13 +2,13 @@
 import { readdir } from 'node:fs/promises';
 import type { OperationRequest, StartedOperation, Work } from '../../client/record/operation.ts';
 import type { Operations } from '../../client/record/operations.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import type { TaskRecord } from '../../core/model/task.ts';
 import type { Candidate } from '../../core/operations/admission.ts';
 import { operationJson, type OperationRecord } from '../../core/operations/record.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Log } from '../../ports/log.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { storedFile } from '../../system/stored-file.ts';
 import { ensureDirectory, type FileOwner, removeFile, writeFileIfChanged } from '../../system/write-file.ts';
 import type { FeatureOperations } from '../feature.ts';

@@ -1,8 +1,8 @@
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { type Problem, problemFields } from '../../errors/problem.ts';
 import type { Log } from '../../ports/log.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { SqlFailure } from '../../postgres/access/base/sql-failure.ts';
 
 /** A server that starts or stops ends sessions and refuses logins with these SQLSTATEs. */

@@ -1,4 +1,5 @@
 // Ends an import: an abort before the finish, or the cleanup after it. Both can be repeated.
+import { namesText } from '../../core/basics/first-few.ts';
 import { IMPORT_ERRORS } from '../../errors/features/import.ts';
 import { atMost } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -7,7 +8,7 @@ import type { ImportResult, StepRequest } from './api.ts';
 import { lateWrites } from './follow/late-writes.ts';
 import { allowWrites, lockSource } from './follow/source-writes.ts';
 import { awaitIdleSlot, isDetached, removalSql } from './follow/subscribe.ts';
-import { ifAny, namesText } from './lists.ts';
+import { ifAny } from './lists.ts';
 import { deleteRecord, type ImportRecord, inPhase, saveRecord, withRecord } from './record.ts';
 import { atSource } from './source/session.ts';
 import { tidyAfterRename } from './staging/rename.ts';

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { callFeature } from '../../client/feature-client.ts';
 import type { RunningOperation } from '../../client/record/operation.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { parseJson } from '../../core/layout/compact-json.ts';
 import { ADMIN_ERRORS } from '../../errors/features/admin.ts';
 import { IMPORT_ERRORS } from '../../errors/features/import.ts';
@@ -11,7 +12,6 @@ import { deadlineIn } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { secretBody } from '../admin/inbox.ts';
 import type { Feature, FeatureContext, FeatureRoute, LocalMember } from '../feature.ts';
-import { errorText } from '../query.ts';
 import { accepted, ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import {
@@ -187,5 +187,5 @@ function checkNodes(context: Context, needs: NodeNeeds): Promise<readonly NodeRe
 }
 
 function unchecked(member: string, error: unknown): NodeReport {
-  return { member, free_bytes: null, problems: [IMPORT_ERRORS.nodeUnchecked({ member, detail: errorText(error) })] };
+  return { member, free_bytes: null, problems: [IMPORT_ERRORS.nodeUnchecked({ member, detail: reasonOf(error) })] };
 }

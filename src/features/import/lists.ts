@@ -1,10 +1,4 @@
-const NAMED_MAX = 10;
-
-/** The first few names, for a message. */
-export function namesText(names: readonly string[]): string {
-  const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
-  return names.slice(0, NAMED_MAX).join(', ') + more;
-}
+import { namesText } from '../../core/basics/first-few.ts';
 
 /** One item about all the names, or none if there are no names. */
 export function ifAny<T>(names: readonly string[], describe: (names: string) => T): readonly T[] {

@@ -1,11 +1,12 @@
 // Decides whether an import can start, and what the operator must know first. Pure.
+import { namesText } from '../../core/basics/first-few.ts';
 import { sizeText } from '../../core/model/units.ts';
 import { IMPORT_ERRORS } from '../../errors/features/import.ts';
 import type { Problem } from '../../errors/problem.ts';
 import type { Adaptations } from './adapt/adaptations.ts';
 import type { ImportPlan, ImportRequest, NodeReport } from './api.ts';
 import type { Preview } from './check/preview.ts';
-import { ifAny, namesText } from './lists.ts';
+import { ifAny } from './lists.ts';
 import { type Obstacle, obstaclesText } from './source/exclusions.ts';
 import { PROVIDER_ROLE } from './source/providers.ts';
 import type { Survey } from './source/survey.ts';

@@ -1,10 +1,10 @@
 // Plans and starts an import. If it fails, it removes what it has created on both sides.
 import { randomBytes } from 'node:crypto';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { IMPORT_ERRORS } from '../../errors/features/import.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { errorText } from '../query.ts';
 import { readAdaptations } from './adapt/adaptations.ts';
 import type { ImportPlan, ImportRequest, ImportResult } from './api.ts';
 import { previewSkipped } from './check/preview.ts';
@@ -41,7 +41,7 @@ import { createStaging, dropStaging, openLoader, stagingFor } from './staging/st
 import { asSuperuser, forCleanUp, type Target } from './target.ts';
 
 export function importProblem(error: unknown): Problem {
-  return error instanceof KornakError ? error.problem : IMPORT_ERRORS.failed({ detail: errorText(error) });
+  return error instanceof KornakError ? error.problem : IMPORT_ERRORS.failed({ detail: reasonOf(error) });
 }
 
 async function examine(target: Target, request: ImportRequest): Promise<Findings> {
@@ -56,7 +56,7 @@ async function examine(target: Target, request: ImportRequest): Promise<Findings
     files: follows ? sourceFiles(request) : [],
   });
   const replicationError = follows
-    ? await atSource(target, request, () => Promise.resolve(undefined), 'database').catch(errorText)
+    ? await atSource(target, request, () => Promise.resolve(undefined), 'database').catch(reasonOf)
     : undefined;
   const writers = follows ? await atSource(target, request, unstoppableWriters) : [];
   const skipped = await atSource(target, request, (source) => previewSkipped({ request, survey }, source));
@@ -166,7 +166,7 @@ async function undoStart(target: Target, database: string, problem: Problem): Pr
   } catch (error) {
     return {
       ...problem,
-      hint: `${problem.hint}; "kornakctl import --abort" removes what is left, which failed now: ${errorText(error)}`,
+      hint: `${problem.hint}; "kornakctl import --abort" removes what is left, which failed now: ${reasonOf(error)}`,
     };
   }
 }

@@ -1,7 +1,8 @@
 // Reads how each import is doing, from the primary and from its source.
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { atMost } from '../../system/deadline.ts';
 import type { Query } from '../feature.ts';
-import { errorText, selectRows } from '../query.ts';
+import { selectRows } from '../query.ts';
 import type { ImportStatus } from './api.ts';
 import { byKey, readInventory } from './check/inventory.ts';
 import { isSkipped } from './check/verdict.ts';
@@ -61,7 +62,7 @@ export async function readStatuses(
     };
     statuses.push(
       reading
-        .catch((error: unknown) => ({ trouble: errorText(error) }))
+        .catch((error: unknown) => ({ trouble: reasonOf(error) }))
         .then((state) => ({ ...known, ...state, trouble: isRunning ? undefined : (local ?? state.trouble) })),
     );
   }

@@ -1,9 +1,9 @@
 // Creates and repairs the roles of the probe and of PgBouncer, on the primary. It writes only what is missing or wrong.
 import { dirname, join } from 'node:path';
 import { PROBE_NAME } from '../../config/features/probe.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { PROBE_ERRORS } from '../../errors/features/probe.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { readIfPresent } from '../../system/write-file.ts';
 import type { RunSql } from '../admin/roles/catalog.ts';

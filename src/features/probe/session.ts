@@ -1,7 +1,7 @@
 // What the probe does as a client. A session lasts for one attempt, so none delays a pause, a drain or a reload of a proxy.
+import { reasonOf } from '../../core/basics/thrown.ts';
 import type { Redacted } from '../../core/model/redacted.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { SqlConnection } from '../../postgres/access/sql/sql-connection.ts';
 import { SqlFailure } from '../../postgres/access/base/sql-failure.ts';
 import { type Deadline, deadlineIn, remainingMs } from '../../system/deadline.ts';

@@ -1,4 +1,5 @@
 // Works out what can be restored. pgBackRest's own checks do not notice WAL that is missing at a timeline switch. Pure.
+import { firstFew } from '../../core/basics/first-few.ts';
 import type { HistoryEntry } from '../../core/model/cluster.ts';
 import { type Lsn, lsn, lsnToText } from '../../core/model/lsn.ts';
 import { historyFileName } from '../../postgres/access/formats/history-file.ts';
@@ -290,6 +291,5 @@ const GAPS_NAMED = 5;
 
 /** For a message, which may be stored in etcd. */
 export function gapsToText(gaps: readonly ArchiveGap[]): string {
-  const more = gaps.length > GAPS_NAMED ? [`and ${gaps.length - GAPS_NAMED} more gaps`] : [];
-  return [...gaps.slice(0, GAPS_NAMED).map(gapToText), ...more].join('; ');
+  return firstFew(gaps.map(gapToText), GAPS_NAMED, 'gaps').join('; ');
 }

@@ -1,10 +1,10 @@
 // Opens a restored copy read-only beside the live server.
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import type { TaskProgress } from '../../core/model/task.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { postmasterAtWork } from '../../postgres/access/processes/find-postmaster.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { bindBriefly } from '../../system/tcp-probe.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';

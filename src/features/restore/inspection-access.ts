@@ -2,8 +2,8 @@
 // The copy's own roles are from the past, and would admit a user who has been dropped or whose password has leaked.
 import { resolve } from 'node:path';
 import { z } from 'zod';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { literal } from '../../core/model/sql-quote.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import type { Host } from '../copies/host.ts';
 import type { Parameters } from '../copies/server-settings.ts';
 import { jsonRows } from '../query.ts';

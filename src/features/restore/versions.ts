@@ -1,11 +1,11 @@
 // What a major upgrade changes for a restore: a backup may need other programs, and a member may keep the data from before it.
 import { callFeature } from '../../client/feature-client.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { formerSystemIds, isKeptForUndo, lastRestore } from '../../core/model/restore.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { findMemberBinaries } from '../../postgres/access/programs/binaries.ts';
 import { directoryVersion } from '../../postgres/access/data/data-directory.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { readUpgradeFile } from '../../system/upgrade-file.ts';
 import { RESTORE_API } from './api.ts';

@@ -1,7 +1,7 @@
 // Carries the backup repositories through an upgrade.
 import { hasRepository, hasSecond, type RepositoryName } from '../../config/features/backup.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { UPGRADE_ERRORS } from '../../errors/features/upgrade.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { deadlineIn, poll } from '../../system/deadline.ts';
 import { BACKUP_API } from '../backup/api.ts';
 import { logFailure } from '../host/problem-of.ts';

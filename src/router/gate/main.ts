@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { AgentLog } from '../../agent/log/agent-log.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { PAUSE_TOLERANCE_MAX_S } from '../../core/settings/pause-tolerance.ts';
 import { ROUTING_ERRORS } from '../../errors/features/routing.ts';
 import { Gate, type GateOptions } from '../../features/routing/gate/gate.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal, WrongUsage } from '../../system/refusal.ts';
 import { FLUSH_MS, notify, runService } from '../service.ts';
 

@@ -2,11 +2,11 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { PARENT_VARIABLE } from '../../client/operator-identity.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import type { RunSql } from '../../features/admin/roles/catalog.ts';
 import { runSteps } from '../../features/admin/roles/change.ts';
 import { sqlOn } from '../../features/host/run-sql.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { atMost, isOver, pause, poll } from '../../system/deadline.ts';
 import { STOP_MS } from '../apply/cluster-actions.ts';
 import { unprepared } from '../apply/step-runner.ts';

@@ -1,7 +1,7 @@
 // Reloads a service, checks that it still serves, and otherwise puts the host's earlier files back.
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
-import { errorText } from '../../features/query.ts';
 import { atMost, type Deadline, isOver, pause } from '../../system/deadline.ts';
 import { isDefined } from '../../system/is-defined.ts';
 import { shellFile } from '../../system/shell-file.ts';
@@ -57,7 +57,7 @@ export async function reloadChecked({ checks, reload, undo }: Reload, deadline: 
   const before = await Promise.all(checks.map((check) => check()));
   const required = checks.filter((_, index) => before[index] === undefined);
   const faultAfter = (change: () => Promise<unknown>): Promise<string | undefined> =>
-    change().then(() => lastingFault(required, atMost(deadline, SERVE_MS)), errorText);
+    change().then(() => lastingFault(required, atMost(deadline, SERVE_MS)), reasonOf);
   const fault = await faultAfter(reload);
   if (fault !== undefined) return { kind: 'failed', fault, faultAfterUndo: await faultAfter(undo) };
   return { kind: 'reloaded', oldFault: await firstFault(checks.filter((check) => !required.includes(check))) };

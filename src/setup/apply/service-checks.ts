@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { Client } from 'pg';
-import { errorText } from '../../features/query.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { AUTH_USER } from '../../features/routing/pgbouncer/auth-sql.ts';
 import { passwordInAuthFile } from '../../features/routing/pgbouncer/config.ts';
 import type { Deadline } from '../../system/deadline.ts';
@@ -78,7 +78,7 @@ export async function poolFault(port: number, database: string, sql: string): Pr
     await client.end();
     return undefined;
   } catch (error) {
-    return `a query through port ${port} fails: ${errorText(error)}`;
+    return `a query through port ${port} fails: ${reasonOf(error)}`;
   } finally {
     clearTimeout(timer);
     socket.destroy();

@@ -1,4 +1,5 @@
 // Decides whether a host keeps a certificate, and issues a new one if not.
+import { DAY_MS } from '../../core/basics/magnitudes.ts';
 import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
 import { CERTIFICATE_DAYS } from '../../features/admin/tls/authority.ts';
 import { certificateDefect, type KeyPair, RENEW_BEFORE_MS, validityOf } from '../../features/admin/tls/certificates.ts';
@@ -7,8 +8,6 @@ import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { type HostFacts, ownFile } from '../observe/facts.ts';
 import { certificatesOf, type HostCertificate, type Secrets } from '../render/secrets.ts';
-
-const DAY_MS = 86_400_000;
 
 export type KnownHost = Host & { readonly facts?: HostFacts | undefined };
 

@@ -1,6 +1,6 @@
 // The oldest Kornak that this one runs beside. Setup refuses a host that runs an older one, and replaces the package of a stopped one.
+import { isAtLeast } from '../../core/basics/version-order.ts';
 import { PREFLIGHT_ERRORS } from '../../errors/features/preflight.ts';
-import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { UNITS } from '../render/layout.ts';

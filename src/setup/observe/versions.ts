@@ -1,10 +1,10 @@
 // The versions of the programs that setup installs, and the oldest ones that work.
 import { ownVersion } from '../../client/own-version.ts';
 import { versionFacts } from '../../core/basics/major-versions.ts';
+import { isAtLeast } from '../../core/basics/version-order.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { knownFaults } from '../../features/health/known-faults.ts';
-import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { versionNeededBy } from '../../features/repository/pgbackrest/storage.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type ClusterSpec, hostLabel } from '../cluster-file/cluster-spec.ts';

@@ -1,6 +1,6 @@
 // What the user should know about the hosts, and cannot see from a plan's steps.
 import { ownVersion } from '../../client/own-version.ts';
-import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
+import { isAtLeast } from '../../core/basics/version-order.ts';
 import { type ClusterSpec, hostsWith, isSameHost } from '../cluster-file/cluster-spec.ts';
 import { isRunning, type ObservedHost, packageVersion } from '../observe/facts.ts';
 import { outdatedPgbouncer, upstreamVersion } from '../observe/versions.ts';

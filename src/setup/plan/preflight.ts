@@ -1,4 +1,5 @@
 // The checks before a plan is made. Each problem names its host and its fix.
+import { GIB } from '../../core/basics/magnitudes.ts';
 import { MAJOR_VERSIONS, OLDEST_MANAGED_MAJOR } from '../../core/basics/major-versions.ts';
 import { sizeText } from '../../core/model/units.ts';
 import { nearestName } from '../../core/settings/nearest-name.ts';
@@ -27,7 +28,6 @@ import { accountProblems } from './postgres-account.ts';
 import { sourceProblem } from './source-steps.ts';
 import { versionProblems } from '../observe/versions.ts';
 
-const GIB = 2 ** 30;
 const CLOCK_SKEW_MAX_MS = 2_000;
 
 /** The PostgreSQL version in each release's own repository. */

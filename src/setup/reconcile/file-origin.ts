@@ -1,6 +1,6 @@
 // Compares the cluster file with the one that was applied last, and prepares the record of this apply.
 import { operatorName } from '../../client/operator-identity.ts';
-import { firstFew } from '../../config/review/first-few.ts';
+import { firstFew } from '../../core/basics/first-few.ts';
 import { oneLine } from '../../core/basics/one-line.ts';
 import { CHECKOUT_ERRORS } from '../../errors/features/team.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -80,5 +80,5 @@ function appliedText({ appliedAt, record }: LastFile): string {
 }
 
 function listed(settings: readonly string[]): string {
-  return oneLine(firstFew(settings, (count) => `and ${count} more`).join(', '));
+  return oneLine(firstFew(settings).join(', '));
 }

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { ownVersion } from '../../client/own-version.ts';
+import { compareVersions } from '../../core/basics/version-order.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { deadlineIn } from '../../system/deadline.ts';
@@ -112,7 +113,7 @@ function runtimeArguments({ file }: PackageOptions, architecture: string): reado
   const archivesIn = (dir: string): readonly string[] =>
     readdirSync(dir)
       .filter((name) => /^node-v[\d.]+-linux-(\w+)\.tar\.[xg]z$/.exec(name)?.[1] === cpu)
-      .toSorted((a, b) => b.localeCompare(a, 'en', { numeric: true }))
+      .toSorted((a, b) => compareVersions(b, a))
       .map((name) => resolve(dir, name));
   const [archive] = [dirname(file), '.'].flatMap(archivesIn);
   return archive === undefined ? ['--arch', architecture] : ['--node', archive];

@@ -1,6 +1,7 @@
 // The calls with which a recovery reads and moves a node's data.
 import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import type { ReadableData, UnreadableData } from '../../core/explain/survivors.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import type { JsonRecord } from '../../core/basics/json-record.ts';
@@ -11,7 +12,6 @@ import { isEmptyDirectory } from '../../postgres/access/data/data-directory.ts';
 import { linksOf, relink, targetOf } from '../../postgres/access/data/linked-directories.ts';
 import { assertNoMountInside, beginRelocation } from '../../postgres/access/data/relocate.ts';
 import { unfinishedWork } from '../../postgres/access/data/unfinished-mark.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { readNewestTimeline } from '../../postgres/access/wal/recovery-end.ts';
 import type { Deadline } from '../../system/deadline.ts';
 import { mountPoints } from '../../system/mount-points.ts';

@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
+import { isAtLeast } from '../../core/basics/version-order.ts';
 import { SETUP_POOL_LOG } from '../../features/history/record/pool-refusals.ts';
-import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { refusalRules } from '../../features/routing/gate/rules.ts';
 import { haproxyConfig } from '../../features/routing/haproxy/config.ts';
 import { checkSource } from '../../features/routing/haproxy/health.ts';

@@ -1,6 +1,6 @@
 // Which packages an update covers, and the one version of each that all hosts get. It does no I/O.
+import { isAtLeast } from '../../core/basics/version-order.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
-import { isAtLeast } from '../../features/repository/pgbackrest/run.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { ClusterSpec, Host } from '../cluster-file/cluster-spec.ts';
 import { upstreamVersion } from '../observe/versions.ts';

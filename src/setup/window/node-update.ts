@@ -2,10 +2,10 @@
 import { rm } from 'node:fs/promises';
 import { hasFinding } from '../../client/planned-work/findings.ts';
 import type { RunningOperation } from '../../client/record/operation.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { operationText } from '../../core/operations/record.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { UPDATE_MARKER } from '../../postgres/observe/fitness/update-marker.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { STOP_MS, switchover } from '../apply/cluster-actions.ts';

@@ -1,4 +1,5 @@
 // Decides what a node does next in a maintenance window. It does no I/O.
+import { namesText } from '../../core/basics/first-few.ts';
 import { unfinishedTurn, updatingNode } from '../../core/operations/host-update.ts';
 import { isUnfinished, type OperationRecord, operationText } from '../../core/operations/record.ts';
 import type { NodeReport, WindowState } from '../../features/health/facts/window.ts';
@@ -169,6 +170,5 @@ export function mergedPackages(...attempts: readonly Packages[]): Packages {
 }
 
 export function packagesText({ packages: named = [], packageCount = 0 }: Packages): string {
-  const more = packageCount - named.length;
-  return named.length === 0 ? 'restarts only' : `${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+  return named.length === 0 ? 'restarts only' : namesText(named, named.length, packageCount);
 }

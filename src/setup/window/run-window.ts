@@ -1,6 +1,7 @@
 // One node's part in a maintenance window. The process can end after any write: the next one continues from the node's state file and
 // the operation record. See docs/operate/updates.md.
 import { isDeepStrictEqual } from 'node:util';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { backOffMs } from '../../core/model/back-off.ts';
 import type { RunningOperation } from '../../client/record/operation.ts';
 import type { Operations } from '../../client/record/operations.ts';
@@ -10,7 +11,6 @@ import { HOST_UPDATE, unfinishedTurn, updatingNode } from '../../core/operations
 import { WINDOW_ERRORS } from '../../errors/features/window.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { type NodeReport, openWindow, type WindowState } from '../../features/health/facts/window.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { StepFailure } from '../apply/step-failure.ts';
 import type { WindowSettings } from '../render/window-files.ts';

@@ -1,8 +1,8 @@
 // Tells a turn that failed before it changed its node from one that needs an operator.
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { WINDOW_ERRORS } from '../../errors/features/window.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { readIfPresent } from '../../system/write-file.ts';
 import { StepFailure } from '../apply/step-failure.ts';

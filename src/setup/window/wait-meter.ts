@@ -1,8 +1,8 @@
 // Measures how long a client waits during another node's turn. It commits as the client probe, which itself tries too rarely for that.
 import { PROBE_NAME } from '../../config/features/probe.ts';
+import { reasonOf } from '../../core/basics/thrown.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { PASSWORD_SQL } from '../../features/probe/schema.ts';
-import { reasonOf } from '../../postgres/access/base/job-failure.ts';
 import { SqlConnection, type SqlPlace } from '../../postgres/access/sql/sql-connection.ts';
 import { type Deadline, deadlineIn, pause } from '../../system/deadline.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';

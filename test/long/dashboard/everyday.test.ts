@@ -2,12 +2,13 @@
 import type { Page } from 'playwright-core';
 import { describe, expect, test } from 'vitest';
 import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
+import { MINUTE_MS } from '../../../src/core/basics/magnitudes.ts';
 import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import { emptyStatus } from '../../../src/features/backup/report.ts';
 import { memberLoad } from '../../../src/features/history/report/member-load.ts';
 import { Directory } from '../../../src/features/history/store/directory.ts';
 import { HistoryStore } from '../../../src/features/history/store/store.ts';
-import { MINUTE_MS, SLICE_MS, startOf } from '../../../src/features/history/tiers.ts';
+import { SLICE_MS, startOf } from '../../../src/features/history/tiers.ts';
 import { chromiumMissing, inspect, openPage } from '../../support/browser.ts';
 import { mockVisits } from '../../support/dashboard-visit.ts';
 import { MockCluster } from '../../support/mock-cluster.ts';

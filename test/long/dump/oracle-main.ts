@@ -1,7 +1,7 @@
 // `npm run restore-oracle`: compares our restores and imports with pg_restore on generated databases, and prints the count.
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
-import { errorText } from '../../../src/features/query.ts';
+import { reasonOf } from '../../../src/core/basics/thrown.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { checkSeed, LOADS, startOracle } from '../../support/restore-oracle/check.ts';
 import { generate } from '../../support/restore-oracle/generate.ts';
@@ -47,7 +47,7 @@ async function runSeeds(onEnd: (cleanUp: () => void | Promise<void>) => void): P
   for (let turn = 0; goesOn(turn) && !stopped.signal.aborted; turn += 1) {
     const [server, seed] = [servers[turn % servers.length], minutes + count === 0 ? first : first + turn];
     if (server === undefined) break;
-    const problems = await checkSeed(server.lab, seed, loads).catch((error: unknown) => [errorText(error)]);
+    const problems = await checkSeed(server.lab, seed, loads).catch((error: unknown) => [reasonOf(error)]);
     server[problems.length === 0 ? 'passed' : 'failed'] += 1;
     const outcome = problems.length === 0 ? 'passed' : `FAILED with ${problems.length} problems`;
     console.log(`${new Date().toTimeString().slice(0, 8)} --seed ${seed} --versions ${server.version}: ${outcome}`);

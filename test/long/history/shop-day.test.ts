@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { type BusyShop, busyShopMissing, RENTED_DISK, SHOP_SIZE } from '../../../lab/busy-shop/busy-shop.ts';
 import { VIRTUAL_IP } from '../../../lab/drivers/driver-lab.ts';
-import { MINUTE_MS, SLICE_MS } from '../../../src/features/history/tiers.ts';
+import { MINUTE_MS } from '../../../src/core/basics/magnitudes.ts';
+import { SLICE_MS } from '../../../src/features/history/tiers.ts';
 import { recordedShop } from './recorded-shop.ts';
 
 const MINUTES = Number(process.env['KORNAK_TEST_SHOP_MINUTES'] ?? 3);

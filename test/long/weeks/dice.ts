@@ -1,6 +1,7 @@
 // The random numbers and the calendar of a generated week. Time counts slices from a Monday's midnight.
 import { Chance } from '../../../sim/time/chance.ts';
-import { MINUTE_MS, SLICE_MS } from '../../../src/features/history/tiers.ts';
+import { MINUTE_MS } from '../../../src/core/basics/magnitudes.ts';
+import { SLICE_MS } from '../../../src/features/history/tiers.ts';
 
 export const SLICE_S = SLICE_MS / 1_000;
 export const MINUTE = MINUTE_MS / SLICE_MS;

@@ -6,10 +6,11 @@ import { InstalledCluster, installedMissing } from '../../../lab/installed/clust
 import { fakeClockVariables, setFakeClock, useFakeClock } from '../../../lab/installed/fake-clock.ts';
 import { type InstalledNode, OPERATOR_DIR } from '../../../lab/installed/node.ts';
 import { passwordHashText } from '../../../src/config/values/password-hash.ts';
+import { DAY_MS } from '../../../src/core/basics/magnitudes.ts';
 import { RETAINED_BYTES } from '../../../src/core/layout/journal.ts';
 import { HISTORY_MAX } from '../../../src/core/operations/admission.ts';
 import { newPasswordHash } from '../../../src/features/dashboard/server/passwords.ts';
-import { DAY_MS, KEPT_MS, TIERS } from '../../../src/features/history/tiers.ts';
+import { KEPT_MS, TIERS } from '../../../src/features/history/tiers.ts';
 import type { DoctorReport } from '../../../src/features/monitor/doctor/report.ts';
 import type { BackupStatus } from '../../../src/features/repository/status.ts';
 import { runChecked } from '../../../src/local/process/run.ts';

@@ -2,6 +2,7 @@
 import { rmSync } from 'node:fs';
 import { Chance } from '../../../sim/time/chance.ts';
 import { shellWords } from '../../../src/config/values/shell-words.ts';
+import { reasonOf } from '../../../src/core/basics/thrown.ts';
 import { identifier } from '../../../src/core/model/sql-quote.ts';
 import type { DumpRestoreRequest } from '../../../src/features/dump/request.ts';
 import type { DumpRestored } from '../../../src/features/dump/status.ts';
@@ -10,7 +11,6 @@ import { cleanUpImport } from '../../../src/features/import/end.ts';
 import { finishImport } from '../../../src/features/import/follow/finish.ts';
 import { dropDatabase } from '../../../src/features/import/staging/staging.ts';
 import { startImport } from '../../../src/features/import/start.ts';
-import { errorText } from '../../../src/features/query.ts';
 import { LEFTOVERS, targetOn } from '../imports.ts';
 import { type LoginServer, startLoginServer } from '../logins/server.ts';
 import type { OnEnd } from '../lone-server.ts';
@@ -71,7 +71,7 @@ export async function checkSeed(lab: LoginServer, seed: number, loads = LOADS): 
   const problems: string[] = [];
   for (const load of LOADS.filter((it) => loads.includes(it))) {
     const trial = { lab, script, source, original, reference, chance: new Chance(-seed) };
-    const found = await CHECKS[load](trial).catch((error: unknown) => [`failed: ${errorText(error)}`]);
+    const found = await CHECKS[load](trial).catch((error: unknown) => [`failed: ${reasonOf(error)}`]);
     const left = (await server.sql(LEFTOVERS)) === '0' ? [] : ['left a database or a role behind'];
     problems.push(...[...found, ...left].map((text) => `${load}: ${text}`));
   }
@@ -97,7 +97,7 @@ async function createOriginal(lab: LoginServer, { statements }: Script): Promise
   await inDatabase(server, DATABASE, async (query) => {
     for (const statement of statements)
       await query(statement).catch((cause: unknown) => {
-        throw new Error(`the generator wrote a statement that fails: ${errorText(cause)}: ${statement}`, { cause });
+        throw new Error(`the generator wrote a statement that fails: ${reasonOf(cause)}: ${statement}`, { cause });
       });
   });
 }
@@ -107,7 +107,7 @@ async function referenceOf({ server }: LoginServer, { probes }: Script): Promise
   await server.run('pg_dump', '--format=custom', '--no-sync', `--file=${file}`, DATABASE);
   await server.sql(`create database reference template template0 owner ${OWNER}`);
   await server.run('pg_restore', '--dbname=reference', file).catch((error: unknown) => {
-    if (!errorText(error).includes('errors ignored on restore')) throw error;
+    if (!reasonOf(error).includes('errors ignored on restore')) throw error;
   });
   return only(await factsOf(server, 'reference', probes), (key) => key !== 'ACL DATABASE');
 }
@@ -117,12 +117,12 @@ async function restore({ lab, source }: Trial, request: DumpRestoreRequest): Pro
   const attempt = (body: DumpRestoreRequest): Promise<Partial<DumpRestored>> =>
     lab.restore(body).catch((error: unknown) => ({
       notes: doubtsIn(error),
-      table: / as table (.*) in database /.exec(errorText(error))?.[1] ?? null,
+      table: / as table (.*) in database /.exec(reasonOf(error))?.[1] ?? null,
     }));
   try {
     return await attempt({ ...source, ...request });
   } catch (error) {
-    const [, name = ''] = shellWords(/--exclude-object .*/.exec(errorText(error))?.[0] ?? '') ?? [];
+    const [, name = ''] = shellWords(/--exclude-object .*/.exec(reasonOf(error))?.[0] ?? '') ?? [];
     if (!name.includes('obstacle')) throw error;
     const advised = { ...source, ...request, exclude_objects: [name] };
     const result = await attempt(advised);
@@ -168,7 +168,7 @@ async function acceptingGuesses<T>(
   try {
     return await run({});
   } catch (error) {
-    const columns = /other values here than at the source: (.*)/.exec(errorText(error))?.[1]?.split(', ');
+    const columns = /other values here than at the source: (.*)/.exec(reasonOf(error))?.[1]?.split(', ');
     const isGuessed = (column: string): boolean => script.guesses.some(({ relation }) => column.includes(relation));
     if (columns?.every((column) => isGuessed(column)) !== true) throw error;
     return run({ accept_missing: columns });
@@ -227,7 +227,7 @@ async function compareCopy(
     await query("set search_path = ''");
     for (const { name } of await query(TABLES))
       await query(`analyze ${String(name)}; reindex table ${String(name)}`).catch((error: unknown) =>
-        problems.push(`maintenance of ${String(name)} fails: ${errorText(error)}`),
+        problems.push(`maintenance of ${String(name)} fails: ${reasonOf(error)}`),
       );
   });
   const guessed = guessedRelations(script, notes);

@@ -1,6 +1,6 @@
 // Describes a database as named facts, so that two databases can be compared object by object.
+import { reasonOf } from '../../../src/core/basics/thrown.ts';
 import type { Query } from '../../../src/features/feature.ts';
-import { errorText } from '../../../src/features/query.ts';
 import { type LoneServer, withQuery } from '../lone-server.ts';
 import { definitionsOf } from '../round-trip.ts';
 import { GRANTEES, type Probe } from './script.ts';
@@ -68,7 +68,7 @@ export function answersOf(server: LoneServer, database: string, probes: readonly
     const answers = new Map<string, string>();
     for (const { path, sql } of probes) {
       await query(`set search_path = ${path}`);
-      answers.set(`ANSWER ${sql}`, await query(sql).then((rows) => rows.map(({ id }) => id).join(), errorText));
+      answers.set(`ANSWER ${sql}`, await query(sql).then((rows) => rows.map(({ id }) => id).join(), reasonOf));
     }
     return answers;
   });

@@ -4,12 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Chance } from '../../../sim/time/chance.ts';
+import { DAY_MS, HOUR_MS } from '../../../src/core/basics/magnitudes.ts';
 import { loadReport } from '../../../src/features/history/report/load-report.ts';
 import { memberLoad } from '../../../src/features/history/report/member-load.ts';
 import { sum, total } from '../../../src/features/history/series.ts';
 import { Directory } from '../../../src/features/history/store/directory.ts';
 import { HistoryStore } from '../../../src/features/history/store/store.ts';
-import { DAY_MS, HOUR_MS, SLICE_MS } from '../../../src/features/history/tiers.ts';
+import { SLICE_MS } from '../../../src/features/history/tiers.ts';
 import type { QueryUsage, Slice } from '../../../src/features/history/usage.ts';
 import { firstTrouble, sliceOf, START } from '../../support/mock-history.ts';
 

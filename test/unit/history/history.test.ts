@@ -2,6 +2,7 @@ import { appendFile, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/p
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { DAY_MS, HOUR_MS } from '../../../src/core/basics/magnitudes.ts';
 import { differences, ENTRY_BYTES, lowBitsOf } from '../../../src/features/history/record/differences.ts';
 import { storedText } from '../../../src/features/history/record/stored-text.ts';
 import { growthOf, type Sizes } from '../../../src/features/history/report/growth.ts';
@@ -9,7 +10,7 @@ import { memberLoad, memberSamples } from '../../../src/features/history/report/
 import { Directory } from '../../../src/features/history/store/directory.ts';
 import { RecordLog } from '../../../src/features/history/store/record-log.ts';
 import { HistoryStore } from '../../../src/features/history/store/store.ts';
-import { DAY_MS, HOUR_MS, SLICE_MS, stepsOf, TIERS } from '../../../src/features/history/tiers.ts';
+import { SLICE_MS, stepsOf, TIERS } from '../../../src/features/history/tiers.ts';
 import { AWAITS_STANDBY, type Slice } from '../../../src/features/history/usage.ts';
 import { queryUsage, reportOf, sliceOf, START } from '../../support/mock-history.ts';
 

@@ -1,6 +1,6 @@
 // Plans and runs one change to users or databases, as the superuser of the local server.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';

@@ -1,5 +1,6 @@
 // Finds what depends on the name of a role. PostgreSQL does not follow such a name when the role is renamed, replaced or dropped.
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
+import { firstFew } from '../../../core/basics/first-few.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Query } from '../../feature.ts';
 import { type RunSql, SQL_TIMEOUT_MS } from './catalog.ts';
 
@@ -54,10 +55,9 @@ export async function nameWarnings(
     const place = database === undefined ? 'the cluster' : `database ${database}`;
     try {
       const uses = await sql({ timeoutMs: SQL_TIMEOUT_MS, ...(database !== undefined && { database }) }, find);
-      const more = uses.length > SHOWN_MAX ? `; and ${uses.length - SHOWN_MAX} more` : '';
       if (uses.length > 0)
         warnings.push(
-          `in ${place}, these depend on the name ${former}, and can stop working or give other results: ${uses.slice(0, SHOWN_MAX).join('; ')}${more}`,
+          `in ${place}, these depend on the name ${former}, and can stop working or give other results: ${firstFew(uses, SHOWN_MAX).join('; ')}`,
         );
     } catch (error) {
       warnings.push(`${place} could not be searched for the name ${former}: ${reasonOf(error)}`);

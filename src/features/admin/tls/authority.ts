@@ -5,6 +5,7 @@ import { createPrivateKey, generateKeyPairSync, randomBytes, webcrypto, X509Cert
 import { isIP } from 'node:net';
 import { domainToASCII } from 'node:url';
 import * as x509 from '@peculiar/x509';
+import { DAY_MS } from '../../../core/basics/magnitudes.ts';
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
 import { certificatesIn, checkAuthority, type KeyPair } from './certificates.ts';
 import { Refusal } from '../../../system/refusal.ts';
@@ -12,7 +13,6 @@ import { Refusal } from '../../../system/refusal.ts';
 export const AUTHORITY_DAYS = 3650;
 /** The longest validity that Apple's verifier accepts from a private CA. */
 export const CERTIFICATE_DAYS = 825;
-const DAY_MS = 86_400_000;
 /** Certificates start in the past, for members whose clocks are behind. */
 const CLOCK_SKEW_MS = 3_600_000;
 const COMMON_NAME_MAX = 64;

@@ -1,4 +1,5 @@
 // Proposes PostgreSQL settings from the hardware and the kind of workload.
+import { MIB } from '../../../core/basics/magnitudes.ts';
 import type { Hardware } from '../hardware.ts';
 
 export type Workload = 'oltp' | 'mixed' | 'analytics';
@@ -18,7 +19,6 @@ export interface Proposal {
   readonly reason: string;
 }
 
-const MB = 1024 ** 2;
 const GB_IN_MB = 1024;
 
 const BY_WORKLOAD = {
@@ -49,7 +49,7 @@ export function proposeTuning(input: TuningInput): readonly Proposal[] {
 
 /** PostgreSQL accepts no value of 2 TB or more. */
 export function temporaryFileLimit(diskBytes: number): Proposal {
-  const value = sizeSetting(clamp(diskBytes / MB / 10, 16, 1024 * GB_IN_MB));
+  const value = sizeSetting(clamp(diskBytes / MIB / 10, 16, 1024 * GB_IN_MB));
   return { name: 'temp_file_limit', value, reason: '10% of the data disk, for each process' };
 }
 
@@ -69,13 +69,13 @@ function workersPerQuery({ hardware, workload }: TuningInput): number {
 }
 
 function maintenanceMb({ hardware, workload }: TuningInput): number {
-  return clamp(hardware.memoryBytes / MB / BY_WORKLOAD[workload].maintenanceShare, 16, 2 * GB_IN_MB);
+  return clamp(hardware.memoryBytes / MIB / BY_WORKLOAD[workload].maintenanceShare, 16, 2 * GB_IN_MB);
 }
 
 function memory(input: TuningInput): readonly Proposal[] {
   const { hardware, maxConnections, workload } = input;
   const { workMemMaxMb, maintenanceShare } = BY_WORKLOAD[workload];
-  const ramMb = hardware.memoryBytes / MB;
+  const ramMb = hardware.memoryBytes / MIB;
   const processes = maxConnections + hardware.cores;
   return [
     { name: 'shared_buffers', value: sizeSetting(ramMb / 4), reason: '25% of RAM' },
@@ -94,10 +94,10 @@ function memory(input: TuningInput): readonly Proposal[] {
 }
 
 function wal({ hardware, workload }: TuningInput): readonly Proposal[] {
-  const ramMb = hardware.memoryBytes / MB;
+  const ramMb = hardware.memoryBytes / MIB;
   const { walMaxGb } = BY_WORKLOAD[workload];
   const byMemoryMb = clamp(ramMb / 2, GB_IN_MB, walMaxGb * GB_IN_MB);
-  const byDiskMb = Math.max((hardware.walDiskBytes ?? Infinity) / MB / 10, 128);
+  const byDiskMb = Math.max((hardware.walDiskBytes ?? Infinity) / MIB / 10, 128);
   const maxMb = Math.min(byMemoryMb, byDiskMb);
   const isLarge = ramMb >= 32 * GB_IN_MB;
   return [
@@ -150,7 +150,7 @@ function autovacuum(input: TuningInput): readonly Proposal[] {
   const { hardware, workload } = input;
   const { vacuumAt } = BY_WORKLOAD[workload];
   const workers = clamp(hardware.cores / 4, 3, 8);
-  const eachMb = Math.min(maintenanceMb(input), hardware.memoryBytes / MB / 8 / workers);
+  const eachMb = Math.min(maintenanceMb(input), hardware.memoryBytes / MIB / 8 / workers);
   const costEach = hardware.storage === 'ssd' ? 400 : 200;
   return [
     { name: 'autovacuum_max_workers', value: workers, reason: 'one per 4 cores, from 3 to 8' },

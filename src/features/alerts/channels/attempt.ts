@@ -1,5 +1,6 @@
 // One attempt to reach a receiver, and the record of such attempts.
 import { oneLine } from '../../../core/basics/one-line.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { HIDDEN, maskedForMessage } from '../../../core/settings/mask.ts';
 import type { AttemptHistory } from '../status.ts';
 
@@ -72,7 +73,7 @@ export async function attempt(
 /** When no address of a host accepts the connection, the reasons are only inside an AggregateError. */
 function messageOf(error: unknown): string {
   if (error instanceof AggregateError) return (error.errors as readonly unknown[]).map(messageOf).join('; ');
-  return error instanceof Error ? error.message : String(error);
+  return reasonOf(error);
 }
 
 function shown(text: string, secrets: readonly string[]): string {

@@ -1,4 +1,5 @@
 // What a channel sends. A webhook and a command get the notification as JSON, and people get its text.
+import { firstFew } from '../../../core/basics/first-few.ts';
 import { oneLine } from '../../../core/basics/one-line.ts';
 import { CONDITIONS, runbookReference } from '../../health/catalog.ts';
 import type { Severity } from '../../health/condition.ts';
@@ -154,13 +155,12 @@ function titleWithMember({ title, member }: Notification): string {
 function problemLines({ alert, alerts, summary, started_at: start }: Notification): readonly string[] {
   if (alerts === undefined) return [`${alert}: ${summary}`, `Since: ${start}`];
   const lines = alerts
-    .slice(0, REMINDER_LINES_MAX)
     .map(
       (each) =>
         `${each.severity.toUpperCase()} ${each.alert}${each.member === null ? '' : ` (${each.member})`}, since ${each.started_at.slice(0, 10)}: ${each.summary}`,
     )
     .map((line) => plainSummary(line, REMINDER_LINE_LENGTH_MAX));
-  return lines.length < alerts.length ? [...lines, `and ${alerts.length - lines.length} more`] : lines;
+  return firstFew(lines, REMINDER_LINES_MAX);
 }
 
 export function textOf(notification: Notification): string {

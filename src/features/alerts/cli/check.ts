@@ -1,6 +1,7 @@
 // kornakctl check: a plugin for Nagios and compatible systems. Whatever happens, it prints one line.
 import { probeMember } from '../../../client/members/probe.ts';
 import { namedCluster } from '../../../client/read-cluster.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import type { Session } from '../../../ctl/session.ts';
 import type { Terminal } from '../../../ctl/terminal/terminal.ts';
@@ -18,7 +19,7 @@ const TOTAL_SHARE = 0.9;
 export async function check(options: CheckOptions, open: () => Promise<Session>, terminal: Terminal): Promise<number> {
   const result = await examine(options, open).catch((error: unknown): CheckResult => {
     const code = error instanceof KornakError ? ` (${error.problem.code})` : '';
-    const summary = `${error instanceof Error ? error.message : String(error)}${code}`;
+    const summary = `${reasonOf(error)}${code}`;
     return { state: 'UNKNOWN', summary, problems: [], performance: {} };
   });
   terminal.out(options.json === true ? JSON.stringify(result) : checkLine(result));

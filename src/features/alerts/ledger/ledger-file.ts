@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { ALERTS_ERRORS } from '../../../errors/features/alerts.ts';
 import { problemFields } from '../../../errors/problem.ts';
 import type { Log } from '../../../ports/log.ts';
@@ -64,7 +65,7 @@ export class LedgerFile {
   }
 
   #warn(action: string, error: unknown): void {
-    const detail = error instanceof Error ? error.message : String(error);
+    const detail = reasonOf(error);
     const problem = ALERTS_ERRORS.ledgerUnusable({ action, path: this.#path, detail });
     this.#log.log('WARNING', problem.message, problemFields(problem));
   }

@@ -1,5 +1,5 @@
 // Archives the WAL and the timeline history that an earlier primary left unarchived.
-import { open, readdir } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { callFeature } from '../../../client/feature-client.ts';
 import type { Member } from '../../../core/model/cluster.ts';
@@ -10,6 +10,7 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { historyFileName } from '../../../postgres/access/formats/history-file.ts';
 import { type Deadline, isOver, poll } from '../../../system/deadline.ts';
+import { readAt } from '../../../system/read-range.ts';
 import { featureProblem } from '../../host/problem-of.ts';
 import { BACKUP_API } from '../api.ts';
 import type { ServerFacts } from '../member/server-facts.ts';
@@ -171,12 +172,7 @@ async function segmentState(
 ): Promise<'recycled' | 'ahead' | 'complete'> {
   const path = new WalPath({ timeline: 1, history: [] }, segmentBytes);
   const start = path.startOf(path.numberOf(name));
-  const file = await open(join(walDir, name));
-  try {
-    const header = await file.read({ buffer: Buffer.alloc(16), position: 0 });
-    if (header.buffer.readBigUInt64LE(8) !== start) return 'recycled';
-    return start + segmentBytes > position ? 'ahead' : 'complete';
-  } finally {
-    await file.close();
-  }
+  const header = await readAt(join(walDir, name), 0, 16);
+  if (header.length < 16 || header.readBigUInt64LE(8) !== start) return 'recycled';
+  return start + segmentBytes > position ? 'ahead' : 'complete';
 }

@@ -12,6 +12,7 @@ import {
 } from '../../../config/features/backup.ts';
 import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
 import { type ConfigDocument, mapAt, valueAt } from '../../../config/sources/config-document.ts';
+import { isAtLeast } from '../../../core/basics/version-order.ts';
 import { mergePatch } from '../../../core/settings/merge-patch.ts';
 import { readCtlDocument } from '../../../client/ctl-config.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
@@ -28,7 +29,7 @@ import { locateInBucket } from '../../repository/pgbackrest/bucket-history.ts';
 import { READING_MS } from '../../repository/pgbackrest/catalog.ts';
 import { stanzaOf } from '../../repository/pgbackrest/config.ts';
 import { type Repository, writeRepository, writtenRepository } from '../../repository/pgbackrest/repository.ts';
-import { assertSupports, checkProgram, isAtLeast } from '../../repository/pgbackrest/run.ts';
+import { assertSupports, checkProgram } from '../../repository/pgbackrest/run.ts';
 import type { BackupListing } from '../../repository/status.ts';
 import { accountForNamedPrograms, postgresIfItControls } from '../../../system/named-programs.ts';
 

@@ -1,7 +1,7 @@
 // Weeks, months and years in a time zone. A week begins on Monday. Pure.
+import { DAY_MS } from '../../../core/basics/magnitudes.ts';
 import type { PeriodKind } from '../../../core/config-change/kept-backups.ts';
 
-const DAY_MS = 86_400_000;
 const NAME_LENGTHS = { weekly: 10, monthly: 7, yearly: 4 };
 /** A formatter is slow to create. */
 const formats = new Map<string, Intl.DateTimeFormat>();

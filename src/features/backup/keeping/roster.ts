@@ -1,4 +1,5 @@
 // The list of kept backups in etcd. A mark vanishes with its backup, so only this list can show the loss. Pure.
+import { firstFew } from '../../../core/basics/first-few.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { currentMarks, endMs, lastUntil, type Marked, reasonsText } from '../../repository/marks.ts';
@@ -63,6 +64,5 @@ export function lossProblem(roster: Roster, listing: BackupListing, nowMs: numbe
     return text === undefined || endMs(entry) <= nowMs ? [] : [`${entry.label} (${entry.reasons}) ${text}`];
   });
   if (losses.length === 0) return undefined;
-  const more = losses.length > LOSSES_NAMED ? [`and ${losses.length - LOSSES_NAMED} more`] : [];
-  return BACKUP_ERRORS.keptLost({ detail: [...losses.slice(0, LOSSES_NAMED), ...more].join('; ') });
+  return BACKUP_ERRORS.keptLost({ detail: firstFew(losses, LOSSES_NAMED).join('; ') });
 }

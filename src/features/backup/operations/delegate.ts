@@ -1,10 +1,10 @@
 // Hands the heavy part of an operation to a replica.
 import type { TaskEndpoint } from '../../../client/endpoint.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { callFeature, resultOf, taskCall } from '../../../client/feature-client.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { isOver, pause } from '../../../system/deadline.ts';
 import { logFailure } from '../../host/problem-of.ts';
 import type { Setup } from '../member/setup.ts';

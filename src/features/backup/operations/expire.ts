@@ -1,5 +1,6 @@
 // Deletes backups and their WAL.
 import { OperationConflict } from '../../../client/record/operation.ts';
+import { isAtLeast } from '../../../core/basics/version-order.ts';
 import { lastRestore } from '../../../core/model/restore.ts';
 import { isUnfinished, operationText } from '../../../core/operations/record.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
@@ -8,7 +9,7 @@ import type { Problem } from '../../../errors/problem.ts';
 import { logFailure, featureProblem } from '../../host/problem-of.ts';
 import type { BackupContext } from '../member/setup.ts';
 import { ownDirectoriesOf } from '../../repository/coverage.ts';
-import { checkProgram, isAtLeast, runPgBackRest } from '../../repository/pgbackrest/run.ts';
+import { checkProgram, runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { changeState, type RepositoryState } from '../records.ts';
 import type { BackupListing, BackupPlan, BackupType, ExpireResult } from '../../repository/status.ts';
 import { effectiveType, expiryRefusal } from './choices.ts';

@@ -1,5 +1,6 @@
 // Which backups the ordinary retention keeps. pgBackRest deletes the others, given a count or a number of days. Pure.
 import { type BackupSettings, DEFAULT_FULL_BACKUPS } from '../../../config/features/backup.ts';
+import { DAY_MS } from '../../../core/basics/magnitudes.ts';
 import type { Restored } from '../../../core/model/restore.ts';
 import type { BackupEntry, BackupListing, BackupType } from '../../repository/status.ts';
 import { nextRun, type Schedule } from '../../schedule.ts';
@@ -25,7 +26,6 @@ export interface ExpireRun {
   readonly args: readonly string[];
 }
 
-const DAY_MS = 86_400_000;
 /** The clock of the replica that takes a scheduled backup may be behind the primary's. */
 export const SKEW_MS = 300_000;
 const BY_COUNT = '--repo1-retention-full-type=count';

@@ -1,6 +1,7 @@
 // Restores a backup to a scratch directory on this member, with the code of `kornakctl restore`, and checks the result.
 import { dirname, join } from 'node:path';
 import type { DrillCheck } from '../../../config/features/backup.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { lsnFromText } from '../../../core/model/lsn.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
@@ -9,7 +10,6 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { realPath } from '../../../postgres/access/processes/find-postmaster.ts';
 import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { NO_TEMP_FILE_LIMIT, sessionOptions } from '../../../postgres/access/sql/session-settings.ts';
 import { type SqlPlace, withConnection } from '../../../postgres/access/sql/sql-connection.ts';
 import { type Deadline, isOver, remainingMs } from '../../../system/deadline.ts';

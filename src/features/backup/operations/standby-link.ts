@@ -1,10 +1,10 @@
 // pgBackRest on a standby must start and stop the backup on the primary. The primary runs a TLS server for the duration of that backup.
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { atMost, type Deadline, poll, remainingMs, within } from '../../../system/deadline.ts';
 import { bindBriefly, tryConnecting } from '../../../system/tcp-probe.ts';
 import { urlHost } from '../../../system/url-host.ts';

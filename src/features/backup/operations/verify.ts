@@ -1,4 +1,5 @@
 // Checks every file in the repository against its checksum, and the archive for gaps.
+import { namesText } from '../../../core/basics/first-few.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { coverageOf, gapsToText } from '../../repository/coverage.ts';
@@ -69,6 +70,5 @@ export function verify(operation: Operation): Promise<VerifyResult> {
 }
 
 function damageToText(names: readonly string[]): string {
-  const more = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : '';
-  return `files are missing or have wrong checksums in ${names.slice(0, NAMES_SHOWN).join(', ') || 'the WAL archive'}${more}`;
+  return `files are missing or have wrong checksums in ${namesText(names, NAMES_SHOWN) || 'the WAL archive'}`;
 }

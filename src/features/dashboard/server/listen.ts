@@ -7,6 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { getRequestListener } from '@hono/node-server';
 import type { DashboardUser } from '../../../config/features/dashboard.ts';
 import { type HostPort, hostPortText } from '../../../config/values/address.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Dashboard } from '../dashboard.ts';
@@ -63,7 +64,7 @@ export async function listen(dashboard: Dashboard, options: ListenOptions): Prom
   try {
     await once(server.listen(address.port, ['', '*'].includes(address.host) ? undefined : address.host), 'listening');
   } catch (error) {
-    const detail = error instanceof Error ? error.message : String(error);
+    const detail = reasonOf(error);
     throw new Refusal(DASHBOARD_ERRORS.cannotListen({ address: hostPortText(address), detail }));
   }
   server.on('error', (error) => dashboard.source.logError(error));

@@ -1,5 +1,6 @@
 // kornakctl release-reserve
 import { namedCluster } from '../../../client/read-cluster.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { confirmPlan, type PlanFlags, print } from '../../../ctl/confirm-plan.ts';
 import type { Session } from '../../../ctl/session.ts';
@@ -7,7 +8,6 @@ import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { DISK_ERRORS } from '../../../errors/features/disk.ts';
 import { formatProblem, type Problem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { errorText } from '../../query.ts';
 import type { Release } from '../api.ts';
 import { findTargets } from './targets.ts';
 import type { ReleaseFlags } from '../commands.ts';
@@ -40,7 +40,7 @@ export async function releaseReserve(named: string | undefined, flags: Flags, se
     names.map((member) =>
       release(member, isDryRun).then(
         ({ reserves }): Outcome => ({ member, reserves }),
-        (error: unknown): Outcome => ({ member, reserves: [], problem: failure(member, errorText(error)) }),
+        (error: unknown): Outcome => ({ member, reserves: [], problem: failure(member, reasonOf(error)) }),
       ),
     ),
   );

@@ -1,6 +1,7 @@
 // `kornakctl dump`.
 import { basename, resolve } from 'node:path';
 import { oneLine } from '../../../core/basics/one-line.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
@@ -14,7 +15,6 @@ import { prettyTable } from '../../../ctl/output/pretty-table.ts';
 import { printedFields } from '../../../ctl/output/print-rows.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { DUMP_ERRORS } from '../../../errors/features/dump.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { shellCommand } from '../../../system/shell-quote.ts';
 import { withJsonFailure } from '../../../ctl/output/json-failure.ts';

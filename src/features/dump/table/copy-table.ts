@@ -1,5 +1,6 @@
 // Copies a table from the scratch database to the live one, in a single transaction.
 import { rm } from 'node:fs/promises';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { identifier } from '../../../core/model/sql-quote.ts';
 import { shellCommand } from '../../../system/shell-quote.ts';
 import { ifAny } from '../../import/lists.ts';
@@ -10,7 +11,6 @@ import { aboutFunctions, guessNotes } from '../../import/load/path-notes.ts';
 import { EntryFailure } from '../../import/load/run.ts';
 import { fixStatement, readGuesses, readLoadPaths, resetStatement } from '../../import/load/search-path.ts';
 import { PipelineFailure, runPipeline } from '../../import/target.ts';
-import { errorText } from '../../query.ts';
 import { type Job, superuserClient } from '../as-dumped.ts';
 import { committing } from '../commit.ts';
 import type { Outcome } from '../load.ts';
@@ -166,5 +166,5 @@ function withoutEventTriggers(statements: string): string {
 function withEntry(error: unknown, own: Entries): unknown {
   const statement = error instanceof PipelineFailure ? error.statement : undefined;
   const entry = own.find(({ sql }) => statement !== undefined && sql.includes(statement));
-  return entry === undefined ? error : new EntryFailure(entry, errorText(error));
+  return entry === undefined ? error : new EntryFailure(entry, reasonOf(error));
 }

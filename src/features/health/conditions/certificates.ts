@@ -1,5 +1,6 @@
 // The expiry of certificates and of their CA.
 import { CERTIFICATE_WARNING_DAYS } from '../../../config/features/alerts.ts';
+import { DAY_MS } from '../../../core/basics/magnitudes.ts';
 import { durationText } from '../../../core/model/units.ts';
 import { REPLACE_AUTHORITY_BEFORE_MS } from '../../admin/tls/certificates.ts';
 import { assessed, type Assessment, type Conditions, type Fix, type Symptom, wholeCluster } from '../condition.ts';
@@ -7,7 +8,6 @@ import { DASHBOARD_SETTING, type Expiry, isAuthoritySetting } from '../facts/cer
 import { bySetup, ctl, restartEtcd } from '../fixes.ts';
 import { limitsOf, type MemberSnapshot, type Snapshot } from '../snapshot.ts';
 
-const DAY_MS = 86_400_000;
 const CRITICAL_MS = 7 * DAY_MS;
 const WARNING_MS_MIN = 14 * DAY_MS;
 const CERTIFICATE = {

@@ -1,4 +1,5 @@
 // A move to another release of the operating system that has begun, and its next step.
+import { compareVersions } from '../../../core/basics/version-order.ts';
 import { needsReindex } from '../../../core/model/fitness.ts';
 import { type Conditions, type Fix, type Symptoms, wholeCluster } from '../condition.ts';
 import { ctl } from '../fixes.ts';
@@ -81,6 +82,6 @@ function laggingEtcd({ etcd, hasSetupEtcd }: Snapshot): readonly string[] {
 
 function olderOf<T>(all: readonly T[], versionOf: (each: T) => string | undefined): readonly T[] {
   const versions = all.flatMap((each) => versionOf(each) ?? []);
-  const newest = versions.toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true })).at(-1);
+  const newest = versions.toSorted(compareVersions).at(-1);
   return all.filter((each) => (versionOf(each) ?? newest) !== newest);
 }

@@ -1,11 +1,12 @@
 // Measures one etcd endpoint. It only reads.
 import { lateText, TIMER_SLACK_MS } from '../../../client/time-limits.ts';
 import { isRecord, type JsonRecord } from '../../../core/basics/json-record.ts';
+import { recordFromJson } from '../../../core/layout/fields.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { concernsOneMember } from '../../../store/gateway-error.ts';
 import type { Reply } from '../../../store/gateway-reply.ts';
 import type { Gateway } from '../../../store/gateway.ts';
-import { int64From, listFrom, recordFromText } from '../../../store/json-record.ts';
+import { int64From, listFrom } from '../../../store/json-record.ts';
 import { prefixRange } from '../../../store/key-range.ts';
 import type { EndpointHealth } from './etcd-health.ts';
 
@@ -61,7 +62,7 @@ export class EndpointCheck {
       ...read,
       ...sizesOf(status, metrics),
       member_id: textOf(header?.['member_id']),
-      version: textOf(recordFromText(alive.body)?.['etcdserver']),
+      version: textOf(recordFromJson(alive.body)?.['etcdserver']),
     };
     // With authentication, newer versions show their status only to root.
     const alarms =

@@ -1,3 +1,4 @@
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { reasonWithHint } from '../../../postgres/access/base/problems.ts';
@@ -8,7 +9,6 @@ import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import type { CrashBreaker } from '../../background-work.ts';
 import { isDropping, lastDroppedWal } from '../../disk/wal-backlog.ts';
 import type { LocalMember, Query } from '../../feature.ts';
-import { errorText } from '../../query.ts';
 import { isUp } from '../snapshot.ts';
 import { fromDisk } from './from-disk.ts';
 import { certificateFacts } from './certificates.ts';
@@ -149,7 +149,7 @@ async function importFacts(
   try {
     return { imports: await (await import('../../import/watch.ts')).recentImports(member) };
   } catch (error) {
-    return { query_errors: [...errors, `imports: ${errorText(error)}`] };
+    return { query_errors: [...errors, `imports: ${reasonOf(error)}`] };
   }
 }
 
@@ -174,7 +174,7 @@ async function askServer(member: LocalMember): Promise<ServerFacts> {
     });
   } catch (error) {
     const down = wasUp && isUp(member.status()?.state) ? {} : ({ was_down: true } as const);
-    const failure = { postgres: null, postgres_error: errorText(error), is_full: isFull, ...down };
+    const failure = { postgres: null, postgres_error: reasonOf(error), is_full: isFull, ...down };
     if (error instanceof SqlFailure && error.code === LOCK_NOT_AVAILABLE)
       return { ...failure, postgres_timeout_ms: LOCK_MS };
     // A timer may fire a little early.

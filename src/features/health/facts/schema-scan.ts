@@ -3,8 +3,9 @@
 import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
 import { orAfter } from '../../../client/time-limits.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { LocalMember, Query } from '../../feature.ts';
-import { errorText, selectRows } from '../../query.ts';
+import { selectRows } from '../../query.ts';
 import { nearlyUsedSequences, SEQUENCE_FACTS } from './sequences.ts';
 import { inDatabase, userDatabases } from './user-databases.ts';
 
@@ -141,7 +142,7 @@ export class SchemaScan {
         return { sequences, invalid_indexes: indexes, atMs: this.#nowMs(), isRead: true, failures: [] };
       });
     } catch (error) {
-      return { ...earlier, failures: [...earlier.failures.slice(-1), errorText(error)] };
+      return { ...earlier, failures: [...earlier.failures.slice(-1), reasonOf(error)] };
     }
   }
 }

@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
 import { z } from 'zod';
 import { lateText } from '../../../client/time-limits.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { storedFile } from '../../../system/stored-file.ts';
 import { tryConnecting } from '../../../system/tcp-probe.ts';
 import { exists } from '../../../system/write-file.ts';

@@ -1,15 +1,16 @@
 // Prepares the look at a slow query's plan on the local member. It reads only catalogs and statistics.
+import { MINUTE_MS } from '../../../core/basics/magnitudes.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { LocalMember, Query } from '../../feature.ts';
-import { errorText, selectRow, selectRows } from '../../query.ts';
+import { selectRow, selectRows } from '../../query.ts';
 import type { StatementAnswer } from '../api.ts';
 import type { Period } from '../model.ts';
 import { sendable } from '../record/stored-text.ts';
 import { textsOf } from '../report/member-load.ts';
 import { SHAPE_CHARS } from '../shape.ts';
 import type { HistoryStore } from '../store/store.ts';
-import { MINUTE_MS } from '../tiers.ts';
 import { keyParts } from '../usage.ts';
 import { explainSql, parameterized } from './explain-sql.ts';
 import { tableNamesIn } from './table-names.ts';
@@ -69,7 +70,7 @@ export class StatementDescriber {
       return await describeStatement(this.#member, key, stored?.text);
     } catch (error) {
       this.#recent = this.#recent.filter((it) => it.key !== key);
-      const problem = MONITOR_ERRORS.queryFailed({ member: this.#member.config().name, detail: errorText(error) });
+      const problem = MONITOR_ERRORS.queryFailed({ member: this.#member.config().name, detail: reasonOf(error) });
       throw new KornakError(problem, { cause: error });
     }
   }
@@ -92,7 +93,7 @@ export async function describeStatement(
       return selectRows<Table>(run, TABLES, [names, role ?? '']);
     })
     .catch((error: unknown) => {
-      notes.push(`Its tables could not be read: ${errorText(error)}.`);
+      notes.push(`Its tables could not be read: ${reasonOf(error)}.`);
       return [];
     });
   const schemas = [...new Set(tables.flatMap(({ path }) => path ?? []))];

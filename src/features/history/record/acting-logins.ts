@@ -1,10 +1,10 @@
 // pg_stat_statements credits a call to the current role. A login that acts as another role, such as a database's second owner,
 // would then seem to do no work, although a refusal names it.
+import { MINUTE_MS } from '../../../core/basics/magnitudes.ts';
 import type { Query } from '../../feature.ts';
 import { detailKey } from '../details.ts';
 import type { Series } from '../model.ts';
 import { added } from '../series.ts';
-import { MINUTE_MS } from '../tiers.ts';
 import type { WorkingSessions } from './application-work.ts';
 
 /** The role that each login starts as, and the roles without a login that it may switch to. */

@@ -1,6 +1,7 @@
 // Counts the errors in PostgreSQL's log. No statistics view has them, and a refused login leaves no other trace.
 // No statement is stored: a logged statement may never have been parsed, so a value in it can look like a name.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { HOUR_MS, MINUTE_MS } from '../../../core/basics/magnitudes.ts';
 import type { Catalog } from '../../../postgres/access/logs/catalogs.ts';
 import { forgeablePrefix } from '../../../postgres/access/conf/log-prefix.ts';
 import { entriesIn, type LogEntry } from '../../../postgres/access/logs/log-entries.ts';
@@ -16,7 +17,6 @@ import type { Series } from '../model.ts';
 import { agentRolesOf, isOwnEntry } from '../own-statements.ts';
 import { refusalKey, refusalReason } from '../refusals.ts';
 import { added } from '../series.ts';
-import { HOUR_MS, MINUTE_MS } from '../tiers.ts';
 import { withOwners } from './session-owners.ts';
 
 const SEVERITIES = new Set(['ERROR', 'FATAL', 'PANIC']);

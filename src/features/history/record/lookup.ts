@@ -1,9 +1,9 @@
 // Reads texts from pg_stat_statements. PostgreSQL reads all texts to return any, so the lookups have a budget.
+import { MINUTE_MS } from '../../../core/basics/magnitudes.ts';
 import type { LocalMember } from '../../feature.ts';
 import { PERIODIC_SQL } from '../../query.ts';
 import { IS_OWN } from '../own-statements.ts';
 import { SHAPE_CHARS, withShapes } from '../shape.ts';
-import { MINUTE_MS } from '../tiers.ts';
 import { keyParts, queryKey } from '../usage.ts';
 import { sendable } from './stored-text.ts';
 

@@ -1,5 +1,6 @@
 // Notes what was done to the cluster, and its alerts. etcd keeps its events and operations for a shorter time than the history lasts.
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
+import { MINUTE_MS } from '../../../core/basics/magnitudes.ts';
 import { failoverChain, lastRoleChange } from '../../../core/explain/failover-chain.ts';
 import type { OperationKind } from '../../../core/operations/kinds.ts';
 import type { OperationRecord } from '../../../core/operations/record.ts';
@@ -7,7 +8,7 @@ import type { FeatureContext, Query } from '../../feature.ts';
 import { listText } from '../../health/condition.ts';
 import type { Mark } from '../model.ts';
 import type { HistoryStore } from '../store/store.ts';
-import { KEPT_MS, MINUTE_MS } from '../tiers.ts';
+import { KEPT_MS } from '../tiers.ts';
 
 /** A switchover is marked from its events, like a failover. */
 const UNMARKED: readonly string[] = [

@@ -5,9 +5,9 @@ import { lstat, open } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 import { z } from 'zod';
 import { withoutBrackets } from '../../../core/basics/host-brackets.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { LogTail } from '../../../postgres/access/logs/log-files.ts';
 import type { Feature, FeatureContext } from '../../feature.ts';
-import { errorText } from '../../query.ts';
 import { AdminConsole } from '../../routing/pgbouncer/console.ts';
 import type { Series } from '../model.ts';
 import { refusalKey, refusalReason, type RefusedLogin } from '../refusals.ts';
@@ -96,7 +96,7 @@ class RefusalReporter {
       this.#path = typeof path === 'string' && isAbsolute(path) ? path : undefined;
       this.#askedMs = clock.bootMs();
     } catch (error) {
-      log.log('DEBUG', `cannot ask PgBouncer for its log file: ${errorText(error)}`);
+      log.log('DEBUG', `cannot ask PgBouncer for its log file: ${reasonOf(error)}`);
     }
   }
 

@@ -1,18 +1,19 @@
 // Decides when the member samples and saves. Sampling never waits for the disk.
 import { availableParallelism } from 'node:os';
+import { HOUR_MS, MINUTE_MS } from '../../../core/basics/magnitudes.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { problemFields } from '../../../errors/problem.ts';
 import { deadlineIn, pause } from '../../../system/deadline.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { CURRENT_TRENDS, type Trends } from '../../health/facts/trends.ts';
-import { errorText } from '../../query.ts';
 import { detailKey } from '../details.ts';
 import { StatementDescriber } from '../explain/next-step.ts';
 import { rounded, sum } from '../series.ts';
 import { Directory } from '../store/directory.ts';
 import { HistoryStore } from '../store/store.ts';
-import { HOUR_MS, MINUTE_MS, SLICE_MS, startOf } from '../tiers.ts';
+import { SLICE_MS, startOf } from '../tiers.ts';
 import { explainTrouble } from '../trouble/explain.ts';
 import { TroubleWatch } from '../trouble/watch.ts';
 import type { Slice } from '../usage.ts';
@@ -129,9 +130,9 @@ export class Recorder {
       if (this.#context.isConfigured() && this.space.hasRoom) await this.store.write();
       this.#saveError = undefined;
     } catch (error) {
-      const problem = MONITOR_ERRORS.historyUnsaved({ detail: errorText(error) });
+      const problem = MONITOR_ERRORS.historyUnsaved({ detail: reasonOf(error) });
       if (this.#saveError === undefined) this.#context.log.log('WARNING', problem.message, problemFields(problem));
-      this.#saveError = errorText(error);
+      this.#saveError = reasonOf(error);
     }
   }
 }

@@ -1,7 +1,9 @@
 // Reads the local server, and collects the readings into slices. Durations come from the monotonic clock.
 import { availableParallelism } from 'node:os';
+import { MINUTE_MS } from '../../../core/basics/magnitudes.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FeatureContext, LocalMember, Query } from '../../feature.ts';
-import { errorText, PERIODIC_SQL } from '../../query.ts';
+import { PERIODIC_SQL } from '../../query.ts';
 import { sampleOf, workloadCharts } from '../charts.ts';
 import type { Counters } from '../counters-schema.ts';
 import { detailParts } from '../details.ts';
@@ -10,7 +12,7 @@ import { agentRolesOf } from '../own-statements.ts';
 import { parseRefusal, refusalKey } from '../refusals.ts';
 import { added, sum, total } from '../series.ts';
 import type { HistoryStore } from '../store/store.ts';
-import { MINUTE_MS, SLICE_MS, TIERS } from '../tiers.ts';
+import { SLICE_MS, TIERS } from '../tiers.ts';
 import { type QueryUsage, type Slice, UsageSum } from '../usage.ts';
 import { ActingLogins } from './acting-logins.ts';
 import { type ApplicationActivity, applicationWork, type WorkReading } from './application-work.ts';
@@ -272,7 +274,7 @@ export class Sampler {
       this.#failures.set(subject, count);
       this.#version = undefined;
       const level = count === FAILURES_TO_WARN ? 'WARNING' : 'DEBUG';
-      this.#context.log.log(level, `cannot read ${subject} for the load history: ${errorText(error)}`);
+      this.#context.log.log(level, `cannot read ${subject} for the load history: ${reasonOf(error)}`);
     }
   }
 }

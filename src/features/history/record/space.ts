@@ -1,15 +1,16 @@
 // Measures the disks each minute, and records them with the largest tables each hour.
 import { PROBE_NAME } from '../../../config/features/probe.ts';
+import { HOUR_MS } from '../../../core/basics/magnitudes.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FeatureContext, FeatureMetric, LocalMember } from '../../feature.ts';
 import { diskFacts } from '../../health/facts/disks.ts';
 import type { DiskFacts } from '../../health/facts/member-facts.ts';
 import type { Growth } from '../../health/facts/trends.ts';
 import { metric } from '../../metrics.ts';
-import { errorText, selectRow, selectRows } from '../../query.ts';
+import { selectRow, selectRows } from '../../query.ts';
 import { growthOf, MEASURED_TABLES, type Sizes, TREND_MS } from '../report/growth.ts';
 import { top } from '../series.ts';
 import type { HistoryStore } from '../store/store.ts';
-import { HOUR_MS } from '../tiers.ts';
 
 const SQL_MS = 5_000;
 const TASK = "the load history's measuring of sizes";
@@ -92,7 +93,7 @@ export class SpaceKeeper {
         return selectRows<Sizes['tables'][number]>(query, TABLES);
       });
     } catch (error) {
-      this.#log.log('DEBUG', `cannot measure the tables: ${errorText(error)}`, { database });
+      this.#log.log('DEBUG', `cannot measure the tables: ${reasonOf(error)}`, { database });
       return [];
     }
   }

@@ -1,9 +1,10 @@
 // Reads the running totals of pg_stat_statements.
+import { MINUTE_MS } from '../../../core/basics/magnitudes.ts';
 import type { Query } from '../../feature.ts';
 import { detailKey } from '../details.ts';
 import type { Series } from '../model.ts';
 import { sum } from '../series.ts';
-import { MINUTE_MS, SLICE_MS } from '../tiers.ts';
+import { SLICE_MS } from '../tiers.ts';
 import { keyParts } from '../usage.ts';
 import { callsIn, type Differences, differences, ENTRY_BYTES, type Filter, readingSql } from './differences.ts';
 

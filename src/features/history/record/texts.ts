@@ -1,7 +1,8 @@
 // Stores the text of each recorded query once a day, so that a day's texts expire with its slices.
+import { DAY_MS } from '../../../core/basics/magnitudes.ts';
 import { top } from '../series.ts';
 import type { HistoryStore } from '../store/store.ts';
-import { DAY_MS, startOf } from '../tiers.ts';
+import { startOf } from '../tiers.ts';
 import { type QueryUsage, timeOf } from '../usage.ts';
 import { storedText } from './stored-text.ts';
 

@@ -1,5 +1,6 @@
 // Reads once in each slice what the samples of sessions cannot show: the server's counters, its connections and its oldest snapshot.
 import { PROBE_NAME } from '../../../config/features/probe.ts';
+import { MINUTE_MS } from '../../../core/basics/magnitudes.ts';
 import type { Query } from '../../feature.ts';
 import { selectRow } from '../../query.ts';
 import { increase } from '../charts.ts';
@@ -7,7 +8,6 @@ import type { Counters } from '../counters-schema.ts';
 import { type ClientName, clientKey, type Count, type Counts } from '../details.ts';
 import type { Series } from '../model.ts';
 import { added, sum } from '../series.ts';
-import { MINUTE_MS } from '../tiers.ts';
 import type { Snapshot, Usage } from '../usage.ts';
 import { WORKING_SESSIONS, type WorkingSessions, type WorkReading } from './application-work.ts';
 import { serverTicks, stolenTicks } from './host-counters.ts';

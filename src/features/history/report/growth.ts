@@ -1,7 +1,7 @@
 // Predicts when a disk will be full.
+import { DAY_MS } from '../../../core/basics/magnitudes.ts';
 import type { Growth } from '../../health/facts/trends.ts';
 import { grouped, lowerMedian, sum, top } from '../series.ts';
-import { DAY_MS } from '../tiers.ts';
 
 type Disk = Readonly<{ path: string; total_bytes: number; free_bytes: number; wal_bytes: number }>;
 

@@ -1,11 +1,12 @@
 // Sums up a period of the local member's history.
+import { DAY_MS, MINUTE_MS } from '../../../core/basics/magnitudes.ts';
 import type { MemberLoad } from '../api.ts';
 import type { Period, Sample } from '../model.ts';
 import { isCompleteQuery } from '../record/stored-text.ts';
 import { added, grouped, total } from '../series.ts';
 import { shapeOf } from '../shape.ts';
 import type { HistoryStore, QueryText } from '../store/store.ts';
-import { DAY_MS, inFewerSteps, MINUTE_MS, periodBefore, startOf, type Steps } from '../tiers.ts';
+import { inFewerSteps, periodBefore, startOf, type Steps } from '../tiers.ts';
 import { keyParts, type Slice, type Usage, UsageSum } from '../usage.ts';
 
 const QUERIES_MAX = 200;

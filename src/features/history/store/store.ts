@@ -5,11 +5,12 @@
 // - Kornak 0.8: no `own_ms`, `client_ms`, `request_ms`, `blocked_ms` or `calls_ms`. Only it counted the error kind `unavailable`.
 // - Kornak 0.9: no `long_paused_ms`.
 // - Kornak 0.10: no `asleep` or `messages`.
+import { DAY_MS, HOUR_MS } from '../../../core/basics/magnitudes.ts';
 import { mergedSample } from '../charts.ts';
 import type { Mark, Period } from '../model.ts';
 import type { Sizes } from '../report/growth.ts';
 import { total } from '../series.ts';
-import { DAY_MS, gapsIn, HOUR_MS, KEPT_MS, startOf, TIERS } from '../tiers.ts';
+import { gapsIn, KEPT_MS, startOf, TIERS } from '../tiers.ts';
 import { type Slice, UsageSum } from '../usage.ts';
 import type { Directory } from './directory.ts';
 import { RecordLog } from './record-log.ts';

@@ -1,8 +1,9 @@
 // What the leader remembers about each application, which is a user in a database. Durations count slices.
 import { z } from 'zod';
 import type { DeepReadonly } from '../../../client/endpoint.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../core/basics/magnitudes.ts';
 import type { Series } from '../model.ts';
-import { DAY_MS, HOUR_MS, MINUTE_MS, SLICE_MS } from '../tiers.ts';
+import { SLICE_MS } from '../tiers.ts';
 
 /** The key for the usual refusals that Kornak 0.10 has stored without their reason. They fade as the reasons are learned. */
 export const ANY_REASON = '';

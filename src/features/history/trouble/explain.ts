@@ -2,11 +2,11 @@
 import { readEndpoints } from '../../../client/connect/endpoints.ts';
 import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
 import { hostPortText, isLoopback } from '../../../config/values/address.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FeatureContext } from '../../feature.ts';
 import { schemaScanOf } from '../../health/facts/collect.ts';
 import { maySequenceExplain } from '../../health/facts/trends.ts';
 import { hostOf } from '../../health/topology.ts';
-import { errorText } from '../../query.ts';
 import { clusterLoad } from '../cluster-history.ts';
 import type { Period } from '../model.ts';
 import { type Explanation, explanationFor, type History, type Signs } from './cause.ts';
@@ -39,7 +39,7 @@ async function readHistory(context: FeatureContext<'history'>, period: Period): 
     const lacksLeader = report.verdict === null;
     return lacksLeader ? 'the history could not be read in time' : report;
   } catch (error) {
-    return `the history could not be read: ${errorText(error)}`;
+    return `the history could not be read: ${reasonOf(error)}`;
   }
 }
 

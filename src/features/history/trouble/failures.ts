@@ -1,13 +1,14 @@
 // Notices when a statement or a login that regularly worked always fails. It counts attempts, so it does not matter how rare they are.
 import { z } from 'zod';
 import type { Shape } from '../../../client/endpoint.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../core/basics/magnitudes.ts';
 import type { Breakage } from '../../health/facts/trends.ts';
 import { detailKey, detailParts } from '../details.ts';
 import { errorKindNamed } from '../error-kinds.ts';
 import type { StatementResults } from '../record/failing-statements.ts';
 import { describeRefusal, parseRefusal } from '../refusals.ts';
 import { grouped, top } from '../series.ts';
-import { DAY_MS, HOUR_MS, MINUTE_MS, SLICE_MS } from '../tiers.ts';
+import { SLICE_MS } from '../tiers.ts';
 import type { Applications, Observation } from './application.ts';
 import { errorPhrase } from './cause.ts';
 import { isOverdue, refusalsByApplication } from './lockouts.ts';

@@ -1,5 +1,6 @@
 // Decides when the applications' trouble begins and ends, and which slices to learn from.
-import { DAY_MS, MINUTE_MS, SLICE_MS } from '../tiers.ts';
+import { DAY_MS, MINUTE_MS } from '../../../core/basics/magnitudes.ts';
+import { SLICE_MS } from '../tiers.ts';
 import { meanReading, type Reading } from './reading.ts';
 import { paceOf, type Symptom, symptomIn, TO_BEGIN, TO_LAST, WHILE_YOUNG, worksBesideSleepers } from './symptom.ts';
 import { learned, NOTHING_USUAL, type Usual } from './usual.ts';

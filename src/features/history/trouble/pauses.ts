@@ -1,7 +1,8 @@
 // Follows the pauses in an application's work, to notice when it falls silent. Durations count slices.
+import { DAY_MS, MINUTE_MS } from '../../../core/basics/magnitudes.ts';
 import { detailParts } from '../details.ts';
 import { top } from '../series.ts';
-import { DAY_MS, MINUTE_MS, SLICE_MS } from '../tiers.ts';
+import { SLICE_MS } from '../tiers.ts';
 import {
   type Application,
   type Applications,

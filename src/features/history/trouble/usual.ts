@@ -1,8 +1,9 @@
 // What is usual for a cluster's applications, as moving averages of the slices without trouble.
 import { z } from 'zod';
 import type { DeepReadonly, Shape } from '../../../client/endpoint.ts';
+import { DAY_MS, MINUTE_MS } from '../../../core/basics/magnitudes.ts';
 import { top } from '../series.ts';
-import { DAY_MS, MINUTE_MS, SLICE_MS } from '../tiers.ts';
+import { SLICE_MS } from '../tiers.ts';
 import { FIGURES, figuresFrom, type Reading } from './reading.ts';
 
 const STATEMENT = z.object({

@@ -2,15 +2,16 @@
 // primary, and this one's may be gone.
 import { z } from 'zod';
 import type { JsonRecord } from '../../../core/basics/json-record.ts';
+import { MINUTE_MS } from '../../../core/basics/magnitudes.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FeatureContext, FeatureKeys } from '../../feature.ts';
 import type { Silence, Trends } from '../../health/facts/trends.ts';
-import { errorText } from '../../query.ts';
 import { clientOf, detailParts } from '../details.ts';
 import type { Period, Series } from '../model.ts';
 import type { ApplicationActivity } from '../record/application-work.ts';
 import { describeRefusal } from '../refusals.ts';
 import { added, largestFirst, sum } from '../series.ts';
-import { MINUTE_MS, SLICE_MS } from '../tiers.ts';
+import { SLICE_MS } from '../tiers.ts';
 import type { Slice } from '../usage.ts';
 import { APPLICATIONS, type Applications, NO_APPLICATIONS } from './application.ts';
 import { hasLostWork, withObservation } from './applications.ts';
@@ -136,7 +137,7 @@ export class TroubleWatch {
       await keys.update(KEY, () => record);
       this.#savedAt = at;
     } catch (error) {
-      log.log('DEBUG', `cannot save the usual load: ${errorText(error)}`);
+      log.log('DEBUG', `cannot save the usual load: ${reasonOf(error)}`);
     } finally {
       this.#isSaving = false;
     }

@@ -2,6 +2,7 @@
 import { clusterRecipe } from '../../../client/connect/cluster-recipe.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { confirmPlan, print } from '../../../ctl/confirm-plan.ts';
 import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
@@ -22,7 +23,6 @@ import {
   remoteChannel,
   type SecretChannel,
 } from '../../admin/cli/admin-client.ts';
-import { errorText } from '../../query.ts';
 import { invalidOf } from '../../route.ts';
 import { IMPORT_API, IMPORT_REQUEST, type ImportRequest, type ImportResult } from '../api.ts';
 import { statusText } from '../status-text.ts';
@@ -197,6 +197,6 @@ async function connectionLines(
     );
     return [`Connect with: ${text}`, `${drivers} ${shellCommand('--user', user)}`];
   } catch (error) {
-    return [`Warning: could not read how to connect: ${errorText(error)}`, drivers];
+    return [`Warning: could not read how to connect: ${reasonOf(error)}`, drivers];
   }
 }

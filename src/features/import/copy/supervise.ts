@@ -1,11 +1,12 @@
 // Stops long work before it fills any member's disk, or once the source no longer answers.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
 import { atMost, isOver, pause, within } from '../../../system/deadline.ts';
 import { withDiskWatch } from '../../../system/disk-watch.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { RESERVE_BYTES } from '../../copies/disk-watch.ts';
-import { errorText, selectRow } from '../../query.ts';
+import { selectRow } from '../../query.ts';
 import { atSource } from '../source/session.ts';
 import { sourceText } from '../source/url.ts';
 import { alsoStoppedBy, asSuperuser, type Primary } from '../target.ts';
@@ -72,7 +73,7 @@ export function withGrowth<T>(copy: Copy, phase: string, work: (copy: Copy) => P
         detail: `${sizeText(bytes)} of about ${sizeText(total)}`,
         fraction: Math.min(bytes / total, 0.99),
       }),
-      (error: unknown) => ({ detail: `size unknown: ${errorText(error)}` }),
+      (error: unknown) => ({ detail: `size unknown: ${reasonOf(error)}` }),
     );
     if (!isOver(deadline)) copy.progress({ phase, ...progress });
     // Measuring visits every file, so it gets only a small share of the time.

@@ -1,9 +1,9 @@
 // Moves the writes from the source to this cluster. The rename decides: before it, a failure returns the source to service.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
 import { deadlineIn, remainingMs, within } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Query } from '../../feature.ts';
-import { errorText } from '../../query.ts';
 import type { ImportResult, StepRequest } from '../api.ts';
 import { awaitStandby } from '../copy/last-steps.ts';
 import { supervised } from '../copy/supervise.ts';
@@ -97,7 +97,7 @@ async function prepare(target: Target, record: ImportRecord, step: StepRequest, 
 }
 
 function leftReadOnly(error: unknown): Refusal {
-  return new Refusal(IMPORT_ERRORS.leftReadOnly({ detail: errorText(error) }));
+  return new Refusal(IMPORT_ERRORS.leftReadOnly({ detail: reasonOf(error) }));
 }
 
 async function switchOver(copy: Copy, record: ImportRecord, control: Query, stop: string): Promise<ImportRecord> {
@@ -133,14 +133,14 @@ async function rollBack(copy: Copy, record: ImportRecord, control: Query, cause:
       () => allowWritesAfterReconnect(forCleanUp(copy), record),
     );
   } catch (error) {
-    return leftReadOnly(`${problem.message}; ${errorText(error)}`);
+    return leftReadOnly(`${problem.message}; ${reasonOf(error)}`);
   }
   const following: ImportRecord = { ...record, phase: 'following', undoReadOnly: undefined, undoSteps: undefined };
   const state = await saveRecord(copy, following)
     .then(() => atSource(copy, copy.request, (source) => followAgain(copy, source)))
     .then(
       () => 'and the import follows it',
-      (error: unknown) => `but the import may not follow it: ${errorText(error)}`,
+      (error: unknown) => `but the import may not follow it: ${reasonOf(error)}`,
     );
   return new Refusal({ ...problem, message: `${problem.message}; the source accepts writes again, ${state}` });
 }

@@ -1,4 +1,5 @@
 // The part of a finish during which writes are stopped: it takes what has not replicated, and checks all that the source holds.
+import { namesText } from '../../../core/basics/first-few.ts';
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
 import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import { atMost, poll } from '../../../system/deadline.ts';
@@ -10,7 +11,6 @@ import { completeAndCheck, sourceSequences } from '../check/stages.ts';
 import { type Check, verdictOf } from '../check/verdict.ts';
 import { deleteRows } from '../copy/first-copy.ts';
 import { type Copy, copyRows, holdSnapshot } from '../copy/tables.ts';
-import { namesText } from '../lists.ts';
 import { type ImportRecord, saveRecord } from '../record.ts';
 import { assertSameSchema } from '../source/signature.ts';
 import { asOwner } from '../staging/staging.ts';

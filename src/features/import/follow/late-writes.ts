@@ -1,7 +1,8 @@
 // Finds what was written at the source after the finish took its last change.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { pause } from '../../../system/deadline.ts';
 import type { Query } from '../../feature.ts';
-import { errorText, selectRows } from '../../query.ts';
+import { selectRows } from '../../query.ts';
 import { byKey, readInventory, WRITES } from '../check/inventory.ts';
 import { checksumsOf } from '../check/measure.ts';
 import type { Copy } from '../copy/tables.ts';
@@ -59,7 +60,7 @@ export async function lateWrites(source: Query, record: ImportRecord): Promise<r
   await writeMarker(source);
   return [
     ...(await changesAfter(source, name, taken?.lsn ?? '0/0').catch((error: unknown) => [
-      `unknown, because the slot cannot be read (${errorText(error)})`,
+      `unknown, because the slot cannot be read (${reasonOf(error)})`,
     ])),
     ...changedObjects(await readChange(source, signature)).map((object) => `${object} (definition)`),
     ...(await changedTables(source, record)),

@@ -1,9 +1,9 @@
 // Completes a connection string as psql would on this machine: from a service file, the environment and the password file.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { defaultPassword, inHome } from '../../../system/libpq-defaults.ts';
 import { exists } from '../../../system/write-file.ts';
-import { errorText } from '../../query.ts';
 import { invalidSource, type Keywords, parseConnectionString } from './connection-string.ts';
 import { loginFrom, type SourceLogin, sourcePlace } from './url.ts';
 
@@ -63,7 +63,7 @@ async function readService(name: string, env: Environment): Promise<Keywords> {
   for (const path of paths) {
     if (!(await exists(path))) continue;
     const text = await readFile(path, 'utf8').catch((error: unknown) => {
-      throw invalidSource(`its service file cannot be read: ${errorText(error)}`);
+      throw invalidSource(`its service file cannot be read: ${reasonOf(error)}`);
     });
     const section = text.split(/^\s*(?=\[)/m).find((part) => part.startsWith(`[${name}]`));
     if (section === undefined) continue;

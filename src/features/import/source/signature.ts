@@ -1,9 +1,9 @@
 // Notices changes of the source's schema, which logical replication does not carry. It reads only catalogs, and locks no table.
+import { namesText } from '../../../core/basics/first-few.ts';
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Query } from '../../feature.ts';
 import { selectRows } from '../../query.ts';
-import { namesText } from '../lists.ts';
 import { OWN_SCHEMAS } from './providers.ts';
 
 export interface Signature {

@@ -1,10 +1,10 @@
 // Keeps loaded data from the roles that another user administers. That user could have created a role with a name that the data mentions.
+import { namesText } from '../../../core/basics/first-few.ts';
 import { DUMP_ERRORS } from '../../../errors/features/dump.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { administratorsOf } from '../../admin/roles/administered.ts';
 import { type Catalog, roleNamed } from '../../admin/roles/catalog.ts';
 import { groupName } from '../../admin/roles/groups.ts';
-import { namesText } from '../lists.ts';
 
 interface Place {
   readonly catalog: Catalog;

@@ -1,4 +1,5 @@
 // The database that gets the data, which must be missing or empty.
+import { namesText } from '../../../core/basics/first-few.ts';
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type Catalog, membersOf, readCatalog, roleNamed } from '../../admin/roles/catalog.ts';
@@ -7,7 +8,6 @@ import { groupName, missingGroups } from '../../admin/roles/groups.ts';
 import { checkDatabaseName } from '../../admin/roles/plan-database.ts';
 import type { Query } from '../../feature.ts';
 import { selectRow, selectRows } from '../../query.ts';
-import { namesText } from '../lists.ts';
 import { SCHEMAS } from '../source/signature.ts';
 import { extensionOf, LOCALE_OPTIONS } from '../source/survey.ts';
 import { asSuperuser, type Primary } from '../target.ts';

@@ -1,10 +1,10 @@
 // Gives a loaded database its final name. An earlier database of that name passes on its grants, settings and extensions.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { identifier } from '../../../core/model/sql-quote.ts';
 import { allEnded } from '../../../system/all-ended.ts';
 import { pause } from '../../../system/deadline.ts';
 import { SCHEDULER_ACCESS_SQL } from '../../admin/roles/scheduler-access.ts';
 import type { Query } from '../../feature.ts';
-import { errorText } from '../../query.ts';
 import { asSuperuser, type Primary, type SqlWork } from '../target.ts';
 import { objectsIn } from './destination.ts';
 import { dropSubscriptions, extensionsIn, type Staging, unlessRolesChanged } from './staging.ts';
@@ -103,7 +103,7 @@ async function lateExtensions(primary: Primary, database: string, empty: string)
         primary,
         (query) => query(`CREATE EXTENSION pg_cron SCHEMA pg_catalog; ${SCHEDULER_ACCESS_SQL}`),
         database,
-      ).catch((error: unknown) => notes.push(`${note}: ${errorText(error)}.`));
+      ).catch((error: unknown) => notes.push(`${note}: ${reasonOf(error)}.`));
     else notes.push(`${note}.`);
   }
   return notes;

@@ -1,6 +1,7 @@
 // The database that is loaded under a temporary name, and the unprivileged user of the same name that loads it. A superuser's
 // session with SET ROLE would not do, because a function from the source could run RESET ROLE.
 import { randomBytes } from 'node:crypto';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { Redacted } from '../../../core/model/redacted.ts';
 import { identifier, literal } from '../../../core/model/sql-quote.ts';
 import { IMPORT_ERRORS } from '../../../errors/features/import.ts';
@@ -11,7 +12,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { groupName } from '../../admin/roles/groups.ts';
 import { accessStatements } from '../../admin/roles/plan-database.ts';
 import type { Query } from '../../feature.ts';
-import { errorText, selectRows } from '../../query.ts';
+import { selectRows } from '../../query.ts';
 import { AUTH_FUNCTION_SQL, HAS_POOLER_SQL } from '../../routing/pgbouncer/auth-sql.ts';
 import { type Extension, extensionOf, EXTENSIONS } from '../source/survey.ts';
 import { asSuperuser, inParallel, type LoadTarget, type Primary, type SqlWork, withSession } from '../target.ts';
@@ -166,7 +167,7 @@ export async function openLoader(target: LoadTarget, { name, database, owner, ne
         Promise.resolve({ name, database, owner, newRoles, place }),
       );
     } catch (error) {
-      failures.push(errorText(error));
+      failures.push(reasonOf(error));
     }
   }
   throw new Refusal(IMPORT_ERRORS.loaderRefused({ detail: failures.join('; ') }));

@@ -10,13 +10,13 @@ import { callMember, failureDetail } from '../../../client/call-member.ts';
 import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
 import type { FoundMembers } from '../../../client/members/find.ts';
 import { ownVersion } from '../../../client/own-version.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { HIDDEN } from '../../../core/settings/mask.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Snapshot } from '../../health/snapshot.ts';
-import { errorText } from '../../query.ts';
 import { MONITOR_API, statsCall } from '../api.ts';
 import { LINES_MAX, LOG_SOURCES } from '../choices.ts';
 import type { DoctorReport } from '../doctor/report.ts';
@@ -55,7 +55,7 @@ export async function writeBundle(
     await writeFile(path, await archiveOf(name, files), { flag: 'wx', mode: 0o600 });
     return path;
   } catch (error) {
-    throw new Refusal(MONITOR_ERRORS.bundleFailed({ path, detail: errorText(error) }));
+    throw new Refusal(MONITOR_ERRORS.bundleFailed({ path, detail: reasonOf(error) }));
   }
 }
 
@@ -119,7 +119,7 @@ async function memberFiles(
 ): Promise<{ files: readonly File[]; logs: readonly LogEntry[] }> {
   const { status, explanation, inspection } = snapshot.members.find(({ name }) => name === member.name) ?? {};
   const attempt = <T>(what: string, work: Promise<T>): Promise<T | undefined> =>
-    work.catch((error: unknown) => void missing.push(`Not collected: ${what} of ${member.name}: ${errorText(error)}`));
+    work.catch((error: unknown) => void missing.push(`Not collected: ${what} of ${member.name}: ${reasonOf(error)}`));
   const feature = <T>(call: FeatureCall<T>): Promise<T> =>
     callFeature(session, member, { ...call, budgetMs: BUDGET_MS });
   const document = async (path: '/patroni' | '/kornak/explain' | '/kornak/config'): Promise<unknown> => {

@@ -1,12 +1,12 @@
 // kornakctl stats load, stats growth, and stats queries for a period.
 import { findMembers, memberNamed, requireMembers } from '../../../client/members/find.ts';
 import { namedCluster } from '../../../client/read-cluster.ts';
+import { HOUR_MS } from '../../../core/basics/magnitudes.ts';
 import { slotNameOf } from '../../../core/basics/slot-name.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { clusterGrowth, clusterLoad, type HistorySource, withNextStep } from '../../history/cluster-history.ts';
 import type { ClusterGrowth, LoadReport, PeriodQuery } from '../../history/model.ts';
 import { top } from '../../history/series.ts';
-import { HOUR_MS } from '../../history/tiers.ts';
 import { growthBlocks, loadBlocks, periodQueryBlocks } from './print-history.ts';
 import { type MemberChoice, showReading, type ViewOptions } from './show-stats.ts';
 

@@ -1,3 +1,4 @@
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { namedCluster } from '../../../client/read-cluster.ts';
 import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
@@ -8,7 +9,6 @@ import { Refusal } from '../../../system/refusal.ts';
 import { findMembers, memberNamed, requireMembers } from '../../../client/members/find.ts';
 import { MONITOR_API } from '../api.ts';
 import { DEFAULT_LINES, LINES_MAX, LOG_SOURCES } from '../choices.ts';
-import { errorText } from '../../query.ts';
 import { plain, plainJson } from '../text.ts';
 import { inTimeOrder, type LogEntry, type MemberLogs } from '../logs/logs.ts';
 import type { LogsOptions } from '../commands.ts';
@@ -121,7 +121,7 @@ class LogReader {
       );
       return logs;
     } catch (error) {
-      this.#warn(member, [`No logs from ${member.name}: ${errorText(error)}`]);
+      this.#warn(member, [`No logs from ${member.name}: ${reasonOf(error)}`]);
       return undefined;
     }
   }

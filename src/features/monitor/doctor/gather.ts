@@ -5,6 +5,7 @@ import { callFeature, type FeatureCall, isUnsupported } from '../../../client/fe
 import { type Access, findMembers, type FoundMembers } from '../../../client/members/find.ts';
 import { probeMember } from '../../../client/members/probe.ts';
 import { databasesText } from '../../../client/operations/survival.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { keysFor } from '../../../core/layout/keys.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
@@ -15,7 +16,6 @@ import { type ServedCertificate, servedCertificates } from '../../health/facts/s
 import { sharedSettings } from '../../health/shared-settings.ts';
 import { type MemberSnapshot, RUNS_PATRONI, PARTLY_READ, type Skipped, type Snapshot } from '../../health/snapshot.ts';
 import { requestStatus } from '../../probe/request.ts';
-import { errorText } from '../../query.ts';
 import { ROUTING_API } from '../../routing/api.ts';
 import { MONITOR_API } from '../api.ts';
 import { explanationFrom } from './documents.ts';
@@ -100,7 +100,7 @@ async function readClientProbe({ members, reading }: FoundMembers, run: Run): Pr
   try {
     return leader && (await requestStatus(run.access, leader, run.leftMs()));
   } catch (error) {
-    run.skipped.push({ subject: 'the client probe', reason: errorText(error) });
+    run.skipped.push({ subject: 'the client probe', reason: reasonOf(error) });
     return undefined;
   }
 }
@@ -190,7 +190,7 @@ async function inspect(
     if (isUnsupported(error)) return { why: RUNS_PATRONI, isOlder: true };
     // A member that was stopped during the upgrades can return with any release.
     const isOlder = error instanceof KornakError && error.problem.code === HOST_ERRORS.invalidResponse.code;
-    return { why: errorText(error), isOlder };
+    return { why: reasonOf(error), isOlder };
   }
 }
 
@@ -214,6 +214,6 @@ async function featureStatus<Status>(
     if (!isUnsupported(answer.error)) errors.push(answer.error);
   }
   if (errors.length > 0)
-    run.skipped.push({ subject: call.feature === 'routing' ? 'proxies' : 'backups', reason: errorText(errors[0]) });
+    run.skipped.push({ subject: call.feature === 'routing' ? 'proxies' : 'backups', reason: reasonOf(errors[0]) });
   return undefined;
 }

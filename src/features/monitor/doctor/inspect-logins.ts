@@ -1,9 +1,10 @@
 // Finds, on the primary, logins that have too many rights, and pooled ones that have too few.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { readMemberships } from '../../admin/roles/catalog.ts';
 import { superuserPairs } from '../../admin/roles/second-owner.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import type { LoginFacts } from '../../health/facts/logins.ts';
-import { errorText, selectRows } from '../../query.ts';
+import { selectRows } from '../../query.ts';
 import { askPoolClients, runningPools, type WaitingPool } from '../../routing/pgbouncer/clients.ts';
 
 const SQL_MS = 1_500;
@@ -20,7 +21,7 @@ export async function inspectLogins(
 ): Promise<LoginFacts | undefined> {
   if (member.status()?.isPrimary !== true) return undefined;
   const unknown = (error: unknown): undefined => {
-    context.log.log('DEBUG', `could not check the rights of logins: ${errorText(error)}`);
+    context.log.log('DEBUG', `could not check the rights of logins: ${reasonOf(error)}`);
     return undefined;
   };
   const [pairs, refused] = await Promise.all([

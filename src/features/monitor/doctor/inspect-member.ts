@@ -5,6 +5,7 @@ import { featureSettingsOf } from '../../../config/features/feature-settings.ts'
 import type { LocalConfig } from '../../../config/local-config.ts';
 import { reliesOnDerivedLogin } from '../../../config/sections/restapi.ts';
 import { hostPortText } from '../../../config/values/address.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { recordField } from '../../../core/layout/fields.ts';
 import { deadlineIn, within } from '../../../system/deadline.ts';
 import { isFirewallMissing } from '../../../system/firewall-probe.ts';
@@ -27,7 +28,6 @@ import { unmanagedPrimaries } from '../../health/facts/unmanaged-primaries.ts';
 import { inspectVirtualIp } from '../../health/facts/virtual-ip.ts';
 import { thresholdsIn } from '../../health/thresholds.ts';
 import { INSPECT_LABEL, parked } from '../../copies/places.ts';
-import { errorText } from '../../query.ts';
 import { askPoolClients, runningPools } from '../../routing/pgbouncer/clients.ts';
 import type { DatabaseScan } from './database-scan.ts';
 import { inspectLogins } from './inspect-logins.ts';
@@ -114,7 +114,7 @@ async function inspectPools(context: Context, member: LocalMember): Promise<Insp
   if (member.status()?.isPrimary !== true || runningPools(context).length === 0) return undefined;
   const search = pooledLocks(member, async (pids) => (await askPoolClients(context, pids)).servers);
   return within(search, deadlineIn(context.clock, SCAN_MS)).catch((error: unknown) => {
-    context.log.log('DEBUG', `could not look for advisory locks: ${errorText(error)}`);
+    context.log.log('DEBUG', `could not look for advisory locks: ${reasonOf(error)}`);
     return undefined;
   });
 }

@@ -1,7 +1,7 @@
 // Answers a logs request on the local member.
 import { orAfter } from '../../../client/time-limits.ts';
 import type { LocalConfig } from '../../../config/local-config.ts';
-import { errorText } from '../../query.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { LOG_SOURCES } from '../choices.ts';
 import type { LogsQuery } from '../requests.ts';
 import { secretsIn, withoutLoggedSecrets } from '../secrets.ts';
@@ -56,7 +56,7 @@ function readSource(
   window: LogWindow,
 ): Promise<readonly SourceLogs[]> {
   const failed = (note: string): readonly SourceLogs[] => [{ records: [], positions: {}, isTruncated: false, note }];
-  const reading = sources.read(source, window).catch((error: unknown) => failed(errorText(error)));
+  const reading = sources.read(source, window).catch((error: unknown) => failed(reasonOf(error)));
   return orAfter(reading, SOURCE_MS, failed(`the log could not be read within ${SOURCE_MS / 1000} s`));
 }
 

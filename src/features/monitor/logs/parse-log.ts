@@ -1,4 +1,5 @@
 // Splits log text into timed records. It recognizes the timestamps of the agent, PostgreSQL, etcd and syslog.
+import { DAY_MS } from '../../../core/basics/magnitudes.ts';
 import { messagesIn } from '../../../postgres/access/logs/log-messages.ts';
 import type { LogRecord } from './logs.ts';
 
@@ -23,7 +24,6 @@ const SYSLOG = /^([A-Z][a-z]{2}) ([ \d]\d) (\d\d):(\d\d):(\d\d)/;
 /** PostgreSQL's %n. */
 const EPOCH = /(?<![\d.])(\d{10}\.\d{3})\d*/;
 const MONTHS = 'Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec'.split(' ');
-const DAY_MS = 86_400_000;
 
 /** A line without a timestamp continues the record before it. */
 export function recordsIn(text: string, style: LogStyle): readonly LogRecord[] {

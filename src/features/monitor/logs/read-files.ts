@@ -2,6 +2,7 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open, readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { bytesAt } from '../../../system/read-range.ts';
 import { isInWindow, type LogRecord, type LogWindow, type SourceLogs } from './logs.ts';
 import { firstTime, type LogStyle, recordsIn } from './parse-log.ts';
 
@@ -99,7 +100,7 @@ interface Part {
 async function readPart(log: OpenLog, window: LogWindow, bytesMax: number): Promise<Part> {
   const { from, to, sinceMs } = await rangeOf(log, window);
   const start = Math.max(from, to - bytesMax);
-  const bytes = await bytesAt(log, start, to - start);
+  const bytes = await bytesAt(log.file, start, to - start);
   // The first line may be cut, and the last may still be being written.
   const isCut = start > 0 && start !== window.after?.positions[log.id];
   const [first, last] = [isCut ? bytes.indexOf('\n') + 1 : 0, bytes.lastIndexOf('\n') + 1];
@@ -133,16 +134,11 @@ async function bounds(log: OpenLog, atMs: number): Promise<{ low: number; high: 
   let [low, high] = [0, log.size];
   while (high - low > BLOCK_BYTES) {
     const middle = Math.floor((low + high) / 2);
-    const block = await bytesAt(log, middle, BLOCK_BYTES);
+    const block = await bytesAt(log.file, middle, BLOCK_BYTES);
     const foundMs = firstTime(block.toString('utf8', block.indexOf('\n') + 1), log.style);
     if (foundMs === undefined) break;
     if (foundMs < atMs) low = middle;
     else high = middle;
   }
   return { low, high: Math.min(high + BLOCK_BYTES, log.size) };
-}
-
-async function bytesAt({ file }: OpenLog, position: number, length: number): Promise<Buffer> {
-  const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(length), position });
-  return buffer.subarray(0, bytesRead);
 }

@@ -1,12 +1,13 @@
 // Lists and signals the sessions of the local server. The statements have no parameters, so that a WAL sender can run them.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { literal } from '../../../core/model/sql-quote.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { FeatureEvent, LocalMember, Query } from '../../feature.ts';
 import { seconds } from '../../health/facts/postgres-facts.ts';
 import { lockChains } from '../../lock-chains.ts';
-import { errorText, jsonRows, selectRow } from '../../query.ts';
+import { jsonRows, selectRow } from '../../query.ts';
 import { secretsIn } from '../secrets.ts';
 import { databasesOf, relationNamer, serverOf, withMaskedQueries } from '../stats/collect-stats.ts';
 import { plain } from '../text.ts';
@@ -113,7 +114,7 @@ export function signalSession(
     allow_unreplicated: allowsUnreplicated = false,
   } = signal;
   const unknownOutcome = (error: unknown): never => {
-    throw new KornakError(MONITOR_ERRORS.signalUnconfirmed({ pid, member: name, detail: errorText(error) }));
+    throw new KornakError(MONITOR_ERRORS.signalUnconfirmed({ pid, member: name, detail: reasonOf(error) }));
   };
   return sql(async (query) => {
     const session = checkedSession((await readSessions(query)).sessions, {

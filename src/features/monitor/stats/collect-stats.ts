@@ -1,4 +1,5 @@
 // Answers a stats request on the local member. Every request has its own connections and one time limit.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { isTooManyConnections } from '../../../postgres/access/sql/sql-connection.ts';
@@ -7,7 +8,7 @@ import { PROBE_NAME } from '../../../config/features/probe.ts';
 import { DEFAULT_LIMIT, QUERY_SORTS, TABLE_SORTS } from '../choices.ts';
 import { ARCHIVER, RECEIVER, REPLICATION, SLOTS, WAL_END } from '../../health/facts/postgres-facts.ts';
 import type { StatsQuery } from '../requests.ts';
-import { errorText, jsonRows, selectRow, selectRows } from '../../query.ts';
+import { jsonRows, selectRow, selectRows } from '../../query.ts';
 import { secretsIn, withoutStatementSecrets } from '../secrets.ts';
 import { connectionStats, lockStats, relationNames } from './activity.ts';
 import { QUERY_CHARS_MAX, statementStats } from './statements.ts';
@@ -99,7 +100,7 @@ export function serverOf(member: LocalMember, { mayUseWalSender = false }: Serve
       });
     } catch (error) {
       if (error instanceof KornakError) throw error;
-      throw new KornakError(MONITOR_ERRORS.queryFailed({ member: name, detail: errorText(error) }), { cause: error });
+      throw new KornakError(MONITOR_ERRORS.queryFailed({ member: name, detail: reasonOf(error) }), { cause: error });
     }
   };
   return { name, sql, leftMs };
@@ -157,7 +158,7 @@ async function tables(
       if (skipped.length === databases.length - 1) throw error;
       skipped.push({
         database,
-        reason: errorText(error instanceof Error ? error.cause : error),
+        reason: reasonOf(error instanceof Error ? error.cause : error),
         is_out_of_time: server.leftMs() < LAST_MS,
       });
     }

@@ -2,13 +2,14 @@
 // A restore from earlier versions moves the archive to a new subdirectory, so a bucket can have the stanza several times.
 import { basename } from 'node:path';
 import { subdirectoryTimeMs, withSubdirectory } from '../../../config/features/backup-repository.ts';
+import { isAtLeast } from '../../../core/basics/version-order.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { query, readInfo } from './catalog.ts';
 import { isForbidden } from './failure.ts';
 import { type Repository, writtenBucketPath } from './repository.ts';
-import { checkProgram, isAtLeast } from './run.ts';
+import { checkProgram } from './run.ts';
 
 export interface LocatedRepository extends Repository {
   readonly subdirectory?: string | undefined;

@@ -1,6 +1,7 @@
 // Runs pgBackRest.
 import type { Storage } from '../../../config/features/backup-repository.ts';
 import { versionFacts } from '../../../core/basics/major-versions.ts';
+import { isAtLeast } from '../../../core/basics/version-order.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
@@ -78,10 +79,6 @@ function notRunnable(program: string, stderr: string): Problem {
 export function fractionFromLine(line: string): number | undefined {
   const percent = /^P\d+ +DETAIL: .*, (\d+(?:\.\d+)?)%\)/.exec(line)?.[1];
   return percent === undefined ? undefined : Number(percent) / 100;
-}
-
-export function isAtLeast(version: string, needed: string): boolean {
-  return version.localeCompare(needed, 'en', { numeric: true }) >= 0;
 }
 
 /** Returns pgBackRest's version. Throws KornakError if it is missing, or too old for this major version of PostgreSQL. */

@@ -1,12 +1,12 @@
 // Extracts a backup and replays it to the target, continuing from wherever an earlier attempt ended.
 import { dirname, join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import { literal } from '../../../core/model/sql-quote.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
 import { callFeature } from '../../../client/feature-client.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { WalPath } from '../../repository/coverage.ts';
 import { withDiskWatch } from '../../../system/disk-watch.ts';

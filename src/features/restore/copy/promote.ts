@@ -1,9 +1,9 @@
 // Ends the recovery of a copy on a new timeline, and leaves it cleanly shut down.
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { killWritersOf } from '../../../postgres/jobs/context/copy-programs.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { historyTimelines } from '../../../postgres/access/formats/history-file.ts';
 import { putPlaceholders } from '../../../postgres/access/wal/placeholders.ts';
 import { poll } from '../../../system/deadline.ts';

@@ -1,6 +1,7 @@
 // How much of the machine a restore uses: all of it if the member's PostgreSQL is down, and little beside that server.
 import { freemem } from 'node:os';
 import { join } from 'node:path';
+import { MIB, GIB } from '../../../core/basics/magnitudes.ts';
 import { postmasterAtWork, realPath } from '../../../postgres/access/processes/find-postmaster.ts';
 import { volumeOf } from '../../../system/disk-space.ts';
 import { readHardware } from '../../admin/hardware.ts';
@@ -22,8 +23,6 @@ interface Replay {
   readonly walFreeBytes: number;
 }
 
-const MB = 2 ** 20;
-const GB = 2 ** 30;
 const PROCESSES_MAX = 32;
 
 /** The member's server may start at any time during an inspection or a drill. */
@@ -38,16 +37,19 @@ export function minProcessesOn({ isIdle, cores }: Machine): number | undefined {
 }
 
 export function sizedSettings({ isIdle, memoryBytes, availableBytes }: Machine, replay: Replay): Parameters {
-  const share = isIdle ? Math.min(memoryBytes / 4, availableBytes / 2) : Math.min(GB, availableBytes / 16);
+  const share = isIdle ? Math.min(memoryBytes / 4, availableBytes / 2) : Math.min(GIB, availableBytes / 16);
   return {
     shared_buffers: megabytes(Math.min(share, replay.bytes)),
     // Each restartpoint writes all dirty buffers.
-    ...(isIdle && { max_wal_size: megabytes(Math.min(16 * GB, replay.walFreeBytes / 4)), checkpoint_timeout: '30min' }),
+    ...(isIdle && {
+      max_wal_size: megabytes(Math.min(16 * GIB, replay.walFreeBytes / 4)),
+      checkpoint_timeout: '30min',
+    }),
   };
 }
 
 function megabytes(bytes: number): string {
-  return `${Math.max(128, Math.floor(bytes / MB))}MB`;
+  return `${Math.max(128, Math.floor(bytes / MIB))}MB`;
 }
 
 /** The settings that speed up the replay on the copy in `dir`. It reads ahead only if the member is configured to. */

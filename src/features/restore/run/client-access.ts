@@ -1,5 +1,5 @@
 // Restored data has the roles of its own time, or of another cluster. This repairs those of PgBouncer and the probe, and tries the endpoints.
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { requestRun } from '../../probe/request.ts';
 import type { ProbeRun } from '../../probe/status.ts';
 import { type Host, readView } from '../../copies/host.ts';

@@ -1,10 +1,10 @@
 // What an operator can ask for: start, resume and undo a restore of the cluster.
 import type { RunningOperation } from '../../../client/record/operation.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { lastRestore, type RestoreRun, unfinishedRestore } from '../../../core/model/restore.ts';
 import { isCommitted, mayHaveExchanged } from '../../../core/stop/writes.ts';
 import { RESTORE_ERRORS, RESUME_OR_UNDO } from '../../../errors/features/restore.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
 import { discardCopy } from '../copy/prepare.ts';

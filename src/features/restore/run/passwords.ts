@@ -3,9 +3,10 @@
 import { z } from 'zod';
 import { readEndpoints } from '../../../client/connect/endpoints.ts';
 import { PROBE_NAME } from '../../../config/features/probe.ts';
+import { namesText } from '../../../core/basics/first-few.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { literal } from '../../../core/model/sql-quote.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import type { CopyServer } from '../../copies/copy-server.ts';
 import type { Host } from '../../copies/host.ts';
 import type { LocalMember } from '../../feature.ts';
@@ -104,9 +105,8 @@ function compareRoles(current: readonly Role[], restored: readonly Role[], manag
 
 function note(text: string, roles: readonly Role[], advice = ''): readonly string[] {
   if (roles.length === 0) return [];
-  const names = roles.slice(0, NAMES_MAX).map(({ name }) => JSON.stringify(name));
-  const more = roles.length > NAMES_MAX ? ` and ${roles.length - NAMES_MAX} more` : '';
-  return [`${text}: ${names.join(', ')}${more}. ${advice}`.trimEnd()];
+  const names = roles.map(({ name }) => JSON.stringify(name));
+  return [`${text}: ${namesText(names, NAMES_MAX)}. ${advice}`.trimEnd()];
 }
 
 /** For the promoted copy. Unlike ALTER ROLE, an update cannot be refused by an extension that checks passwords. */

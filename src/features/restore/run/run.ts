@@ -1,6 +1,7 @@
 // One restore of the cluster: prepare a copy, stop the cluster, promote the copy, exchange the data, and start again.
 // Every step can be repeated. The journal says where to continue, and the operation record keeps other operations away.
 import type { RunningOperation } from '../../../client/record/operation.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { oneCopyNote } from '../../../core/explain/without-standby.ts';
 import { alonePermission } from '../../../core/model/alone.ts';
 import { lastRestore } from '../../../core/model/restore.ts';
@@ -11,7 +12,6 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import { forgetTablespaces } from '../../../postgres/jobs/directories/clone-tablespaces.ts';
 import { isEmptyDirectory } from '../../../postgres/access/data/data-directory.ts';
 import { clearUnfinished, unfinishedWork } from '../../../postgres/access/data/unfinished-mark.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { ClusterStop } from '../../host/cluster-stop.ts';

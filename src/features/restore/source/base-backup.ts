@@ -1,8 +1,8 @@
 // A backup made with pg_basebackup, and an archive that `archive_command = 'cp …'` fills.
 import { rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { segmentName, segmentsOf } from '../../../postgres/access/formats/wal-segments.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure, shellTest } from '../../../system/run-program.ts';

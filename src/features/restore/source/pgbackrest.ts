@@ -1,10 +1,11 @@
 // The pgBackRest commands that fetch a backup and its WAL.
 import { join } from 'node:path';
+import { isAtLeast } from '../../../core/basics/version-order.ts';
 import { writerMark } from '../../../postgres/jobs/context/copy-programs.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { commandQuote } from '../../../system/shell-quote.ts';
 import { assignments, configArguments, type Repository } from '../../repository/pgbackrest/repository.ts';
-import { fractionFromLine, isAtLeast, runPgBackRest } from '../../repository/pgbackrest/run.ts';
+import { fractionFromLine, runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import type { Destination } from './source.ts';
 
 /** Links in the data directory, such as pg_wal, become directories. The caller removes the recovery settings that pgBackRest writes. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { HistoryEntry } from '../../../core/model/cluster.ts';
 import { historyFromText } from '../../../postgres/access/formats/history-file.ts';
 import { segmentName } from '../../../postgres/access/formats/wal-segments.ts';
-import { readStart } from '../../../system/read-start.ts';
+import { readAt } from '../../../system/read-range.ts';
 import { commandQuote } from '../../../system/shell-quote.ts';
 import { timelineOf } from '../../repository/archive-index.ts';
 import type { Catalog } from '../plan/catalog.ts';
@@ -23,7 +23,7 @@ export interface SegmentHeader {
 
 /** XLogLongPageHeaderData, as on little-endian machines. Undefined if the file cannot be read or was never written. */
 export async function segmentHeader(path: string): Promise<SegmentHeader | undefined> {
-  const buffer = await readStart(path, LONG_HEADER_BYTES).catch(() => undefined);
+  const buffer = await readAt(path, 0, LONG_HEADER_BYTES).catch(() => undefined);
   if (buffer?.length !== LONG_HEADER_BYTES) return undefined;
   const segmentBytes = BigInt(buffer.readUInt32LE(32));
   if (segmentBytes === 0n || 0x1_0000_0000n % segmentBytes !== 0n) return undefined;

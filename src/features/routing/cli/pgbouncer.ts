@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { modeOf } from '../../../client/server-tls.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import { isExecutable, pathDirs } from '../../../system/executable.ts';
 import { PROCESS_CLOCK } from '../../../system/process-clock.ts';

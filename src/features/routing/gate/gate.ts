@@ -1,4 +1,5 @@
 // Closes the proxy ports of this machine while they lead nowhere. It needs only HAProxy, so it works without etcd and the router.
+import { codeOf } from '../../../core/basics/thrown.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { type Problem, problemFields } from '../../../errors/problem.ts';
@@ -121,7 +122,7 @@ async function observeHaproxy({ socket, writePort }: GateOptions): Promise<Hapro
     if (!(error instanceof KornakError)) throw error;
     if (!(await hasListener(writePort))) return { kind: 'down' };
     // A timeout has no code. EAGAIN: so many connections have timed out that the socket's queue is full.
-    const code = error.cause instanceof Error && 'code' in error.cause ? error.cause.code : undefined;
+    const code = codeOf(error.cause);
     return code === undefined || code === 'EAGAIN' ? { kind: 'hung' } : { kind: 'unknown', why: error.message };
   }
 }

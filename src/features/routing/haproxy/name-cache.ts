@@ -1,7 +1,7 @@
 // Resolves host names in the background, so that slow DNS never delays a switch to a new primary.
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 
 interface Entry {
   addresses: readonly string[];

@@ -2,6 +2,7 @@
 import { loginWaitMs } from '../../../client/connect/haproxy-text.ts';
 import { PROBE_NAME } from '../../../config/features/probe.ts';
 import type { HostPort } from '../../../config/values/address.ts';
+import { isAtLeast } from '../../../core/basics/version-order.ts';
 import { toleratedStallMs } from '../../../core/settings/pause-tolerance.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { Refusal } from '../../../system/refusal.ts';
@@ -58,10 +59,6 @@ const LEARNS_SPELLING_SINCE = '1.22';
 const USER_LIMIT_SINCE = '1.24';
 /** Every login needs the lookup user in its database. A limit of 0 would inherit the general one. */
 const LOOKUP_EXEMPTION = ['[users]', `${AUTH_USER} = max_user_connections=100000`, ''];
-
-function isAtLeast(version: string | undefined, since: string): boolean {
-  return version !== undefined && version.localeCompare(since, 'en', { numeric: true }) >= 0;
-}
 
 /** Older versions apply max_user_connections to each database by itself if the user comes from auth_query. */
 export function limitsUsersAcrossDatabases(version: string | undefined): boolean {

@@ -2,9 +2,9 @@
 import { Socket } from 'node:net';
 import { Client, type ClientConfig, DatabaseError } from 'pg';
 import { hostPortText } from '../../../config/values/address.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 
 /** Plain JSON, because it is also passed to the resumer. */
 export interface ConsoleLogin {

@@ -2,9 +2,9 @@
 import { access, constants, readFile, realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { HostPort } from '../../../config/values/address.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { replaceIfChanged } from '../../../system/write-file.ts';
 
 const ENTRY = /^(\s*("(?:[^"]|"")+"|[^\s=;#%[]+)\s*=\s*)(.*?)\s*$/;

@@ -1,5 +1,5 @@
 // Gives PgBouncer's lookup function to databases that were created without it, from template0. It runs on the primary.
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { LocalMember } from '../../feature.ts';
 import { AUTH_FUNCTION_SQL, HAS_CURRENT_LOOKUP } from './auth-sql.ts';
 

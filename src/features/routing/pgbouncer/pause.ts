@@ -1,7 +1,7 @@
 // One pause of PgBouncer, from the leader's request until RESUME.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { deadlineIn, within } from '../../../system/deadline.ts';
 import type { DriverContext } from '../driver.ts';
 import type { AdminConsole, ConsoleLogin } from './console.ts';

@@ -1,11 +1,11 @@
 // Asks every member for its usage.
 import { callFeature, isUnsupported } from '../../../client/feature-client.ts';
 import { isFeatureConfigured } from '../../../config/features/feature-settings.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { fromAlerts } from '../../health/facts/from-alerts.ts';
 import { RUNS_PATRONI } from '../../health/snapshot.ts';
 import { missingMembers } from '../../health/topology.ts';
-import { errorText } from '../../query.ts';
 import { TABLES_API } from '../api.ts';
 import type { Observations } from './advise.ts';
 import { readUsage, USAGE_MS } from './usage.ts';
@@ -26,7 +26,7 @@ export async function observeMembers(
     .map((member) =>
       callFeature(context, member, call).catch(
         (error: unknown) =>
-          `${member.name} could not be read: ${isUnsupported(error) ? RUNS_PATRONI : errorText(error)}`,
+          `${member.name} could not be read: ${isUnsupported(error) ? RUNS_PATRONI : reasonOf(error)}`,
       ),
     );
   const [{ roster }, ...answers] = await Promise.all([

@@ -1,13 +1,14 @@
 // Reads how this member's tables and indexes are used. Each member counts only its own queries.
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { LocalMember } from '../../feature.ts';
 import { fromDisk } from '../../health/facts/from-disk.ts';
 import { inDatabase, userDatabases } from '../../health/facts/user-databases.ts';
-import { errorText, selectRow } from '../../query.ts';
+import { selectRow } from '../../query.ts';
 import type { DatabaseUsage, MemberUsage, SpareIndex } from '../api.ts';
 import { usageSql } from './usage-sql.ts';
 
@@ -23,7 +24,7 @@ export const USAGE_MS = 9_000;
 export async function readUsage(server: Server, member: string, wanted?: string): Promise<MemberUsage> {
   const endMs = performance.now() + USAGE_MS;
   const names = await userDatabases(server).catch((error: unknown) => {
-    throw new KornakError(MONITOR_ERRORS.queryFailed({ member, detail: errorText(error) }), { cause: error });
+    throw new KornakError(MONITOR_ERRORS.queryFailed({ member, detail: reasonOf(error) }), { cause: error });
   });
   if (wanted !== undefined && !names.includes(wanted))
     throw new KornakError(MONITOR_ERRORS.noSuchDatabase({ database: wanted, databases: names.join(', ') }));
@@ -33,7 +34,7 @@ export async function readUsage(server: Server, member: string, wanted?: string)
     try {
       databases.push(await readDatabase(server, database, endMs));
     } catch (error) {
-      skipped.push({ database, reason: errorText(error) });
+      skipped.push({ database, reason: reasonOf(error) });
     }
   }
   return { member, is_primary: server.status()?.isPrimary === true, databases, skipped };

@@ -1,6 +1,6 @@
 // One pass over the tables that lack counters. PostgreSQL records when it analyzed each table, so a pass stores nothing.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { userDatabases } from '../../health/facts/user-databases.ts';
-import { errorText } from '../../query.ts';
 import { analysisOf, analyzeSome, dueTables, rest, type Server, type Table } from './session.ts';
 
 /** The pause after giving way. Before PostgreSQL 15, the counters also take up to half a second to show an ANALYZE. */
@@ -28,7 +28,7 @@ export class AnalyzePass {
     const problems: string[] = [];
     for (const database of await userDatabases(this.#member)) {
       if (this.#left.get(database)?.size === 0) continue;
-      const problem = await this.#visit(database, mayContinue).catch(errorText);
+      const problem = await this.#visit(database, mayContinue).catch(reasonOf);
       if (!mayContinue()) return undefined;
       if (problem !== undefined) problems.push(`database ${database}: ${problem}`);
     }
@@ -44,7 +44,7 @@ export class AnalyzePass {
       const { length } = queue;
       // One table that takes too long must not keep the others waiting.
       await analyzeSome(this.#member, { database, queue, mayContinue, onFailure }).catch((error: unknown) =>
-        onFailure(errorText(error)),
+        onFailure(reasonOf(error)),
       );
       await rest(SETTLE_MS, this.#signal);
       if (queue.length === length) break;

@@ -2,6 +2,7 @@
 import { link, lstat, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasRepository } from '../../../config/features/backup.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { literal } from '../../../core/model/sql-quote.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import type { Problem } from '../../../errors/problem.ts';
@@ -9,7 +10,6 @@ import { serverFiles } from '../../../postgres/access/conf/debian-clusters.ts';
 import { ownFilesIn } from '../../../postgres/jobs/directories/own-files.ts';
 import { linksOf } from '../../../postgres/access/data/linked-directories.ts';
 import { sizeUpTo } from '../../../postgres/access/data/relocate.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { exists } from '../../../system/write-file.ts';
 import { checkProgram } from '../../repository/pgbackrest/run.ts';
 import { featureProblem } from '../../host/problem-of.ts';

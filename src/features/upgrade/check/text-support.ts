@@ -1,6 +1,6 @@
 // The locales and text search files that the schema needs. They are outside the data directory, so each member has its own.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { literal } from '../../../core/model/sql-quote.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import type { Query } from '../../feature.ts';
 import type { Host } from '../../copies/host.ts';
 import type { Workshop } from '../data/workshop.ts';

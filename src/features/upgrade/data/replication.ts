@@ -2,10 +2,10 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { endianness } from 'node:os';
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { segmentSize } from '../../../postgres/access/formats/wal-segments.ts';
 import { describeRecords, waldumpOf } from '../../../postgres/access/wal/waldump.ts';
 import { poll } from '../../../system/deadline.ts';

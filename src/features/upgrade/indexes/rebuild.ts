@@ -1,7 +1,7 @@
 // Rebuilds the affected indexes on the new version. etcd has what changed, and the catalogs show what is left, so any primary can continue.
 import { z } from 'zod';
 import type { RunningOperation } from '../../../client/record/operation.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import type { Query } from '../../feature.ts';
 import { BULK_MS } from '../../copies/host.ts';

@@ -1,4 +1,5 @@
 // What the upgrade tells the operator about the affected objects. Pure.
+import { firstFew } from '../../../core/basics/first-few.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import type { Affected } from '../../../postgres/jobs/collations/affected.ts';
 import { objectText, rebuildOrder, remedyLine, totalBytes } from '../../../postgres/jobs/collations/reindex.ts';
@@ -7,8 +8,7 @@ const LINES_MAX = 50;
 
 /** Nothing if there are no lines. */
 export function listed(heading: string, lines: readonly string[]): readonly string[] {
-  const more = lines.length > LINES_MAX ? [`and ${lines.length - LINES_MAX} more`] : [];
-  return lines.length === 0 ? [] : [[heading, ...lines.slice(0, LINES_MAX), ...more].join('\n  ')];
+  return lines.length === 0 ? [] : [[heading, ...firstFew(lines, LINES_MAX)].join('\n  ')];
 }
 
 export function indexWarnings(objects: readonly Affected[], isOffline: boolean): readonly string[] {

@@ -1,6 +1,7 @@
 // What follows the start of the new version. Clients are served again, so a failure here is a note and fails nothing.
 import { followsLeader, isRunningPrimary } from '../../../client/members/roles.ts';
 import type { RunningOperation } from '../../../client/record/operation.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { oneCopyNote } from '../../../core/explain/without-standby.ts';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import { alonePermission } from '../../../core/model/alone.ts';
@@ -8,7 +9,6 @@ import type { ClusterView } from '../../../core/model/cluster.ts';
 import { unfinishedRestore } from '../../../core/model/restore.ts';
 import { holdFor } from '../../../core/operations/holds.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { deadlineIn, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { BULK_MS, type Host, readView } from '../../copies/host.ts';

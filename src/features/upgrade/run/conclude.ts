@@ -1,10 +1,10 @@
 // The two ways to conclude an upgrade: return to the kept member's data, or remove the old files.
 import type { RunningOperation } from '../../../client/record/operation.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { DOWNGRADE } from '../../../core/model/restore.ts';
 import { holdFor } from '../../../core/operations/holds.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { allEnded } from '../../../system/all-ended.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type Host, QUEUE_MS, readView } from '../../copies/host.ts';

@@ -3,12 +3,12 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RunningOperation } from '../../../client/record/operation.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { lsnToText } from '../../../core/model/lsn.ts';
 import { UPGRADE } from '../../../core/model/restore.ts';
 import { holdFor } from '../../../core/operations/holds.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { allEnded } from '../../../system/all-ended.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';

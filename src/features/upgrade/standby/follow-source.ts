@@ -1,9 +1,9 @@
 // One member's steps when its standby cluster follows the source to another major version.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { type Source, whyNotReplaceable } from '../../../core/stop/source-writes.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
-import { reasonOf } from '../../../postgres/access/base/job-failure.ts';
 import { withConnection } from '../../../postgres/access/sql/sql-connection.ts';
 import { deadlineIn, poll } from '../../../system/deadline.ts';
 import { withDefaultOptions } from '../../../system/libpq-defaults.ts';

@@ -10,7 +10,3 @@ export class Unreached extends JobFailure {}
 
 /** A step before the job's own work failed, which says nothing about the data. */
 export class Unprepared extends JobFailure {}
-
-export function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}

@@ -1,9 +1,10 @@
 // Turns thrown errors into catalog problems and job outcomes.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { JobOutcome } from '../../../core/model/job.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import { reasonOf, Unprepared, Unreached } from './job-failure.ts';
+import { Unprepared, Unreached } from './job-failure.ts';
 import { SqlFailure } from './sql-failure.ts';
 
 export function postgresProblem(error: unknown): Problem {

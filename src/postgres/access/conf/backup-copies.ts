@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { reasonOf } from '../base/job-failure.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { configDirOf, confNamesOf, type PostgresOptions } from '../base/options.ts';
 import { copyOwned, readIfPresent } from '../../../system/write-file.ts';
 

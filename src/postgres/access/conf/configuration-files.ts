@@ -2,6 +2,7 @@ import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import pLimit from 'p-limit';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FollowTarget, ServerSettings } from '../../../core/model/job.ts';
 import { masked } from '../../../core/settings/mask.ts';
 import type { SettingMap } from '../../../core/settings/read-settings.ts';
@@ -30,7 +31,6 @@ import {
 import { type FileTarget, readIfPresent, writeFileIfChanged } from '../../../system/write-file.ts';
 import { standbySlotsDefault } from './standby-slots.ts';
 import { CLOSED_PARAMETERS, NO_WORKERS_ARGUMENTS, rejectingLines } from './closed-primary.ts';
-import { reasonOf } from '../base/job-failure.ts';
 import { type FileReads, SharedReads } from './file-reads.ts';
 
 /** `keep` leaves the upstream as it is in the files. */

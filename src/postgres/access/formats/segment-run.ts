@@ -2,6 +2,7 @@
 // The offsets are those of 64-bit little-endian machines. Page flags differ between versions, and are left to pg_waldump.
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { codeOf } from '../../../core/basics/thrown.ts';
 import { lsn, type Lsn } from '../../../core/model/lsn.ts';
 import { type Deadline, isOver } from '../../../system/deadline.ts';
 import { historyFromText, readHistory } from './history-file.ts';
@@ -147,7 +148,7 @@ async function readPage(path: string, offset: bigint): Promise<FilePage> {
       await file.close();
     }
   } catch (error) {
-    if (!(error instanceof Error && 'code' in error && UNREADABLE.has(error.code))) throw error;
+    if (!UNREADABLE.has(codeOf(error))) throw error;
     return { page: undefined, fileBytes: 0n };
   }
 }

@@ -1,6 +1,7 @@
-import { open, readdir, readFile, stat } from 'node:fs/promises';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { lsn, type Lsn, type WalPosition } from '../../../core/model/lsn.ts';
+import { readAt } from '../../../system/read-range.ts';
 import { decodeControlFile } from './control-file.ts';
 
 export const XLOG_SWITCH = 0x40;
@@ -69,13 +70,13 @@ async function headerBytes(
     const segmentBytes = knownSegmentBytes ?? (await segmentSize(walDir));
     if (segmentBytes === undefined) return undefined;
     const at = nextRecordAt(endOf(record.lsn, offset, segmentBytes), segmentBytes);
-    const file = await open(join(walDir, segmentName(record.timeline, at, segmentBytes)), 'r');
-    try {
-      const { buffer } = await file.read({ buffer: Buffer.alloc(8), position: Number(at % segmentBytes) });
-      return { buffer, segmentBytes };
-    } finally {
-      await file.close();
-    }
+    const bytes = await readAt(
+      join(walDir, segmentName(record.timeline, at, segmentBytes)),
+      Number(at % segmentBytes),
+      8,
+    );
+    // Beyond the end of a short file, the bytes count as zeros.
+    return { buffer: Buffer.concat([bytes], 8), segmentBytes };
   } catch {
     return undefined;
   }

@@ -1,7 +1,8 @@
 // Finds and follows the files that the server logs to.
 import type { Stats } from 'node:fs';
-import { open, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { readAt } from '../../../system/read-range.ts';
 import { readIfPresent } from '../../../system/write-file.ts';
 
 /** In order of preference. The logging collector writes every message to each of its files. */
@@ -75,15 +76,5 @@ export function startOfNewText({ birthtimeMs, size }: Stats, sinceMs: number): n
 export async function readRange(path: string, from: number, to: number): Promise<string> {
   const begin = Math.max(from, to - READ_BYTES_MAX);
   if (begin >= to) return '';
-  try {
-    const file = await open(path, 'r');
-    try {
-      const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(to - begin), position: begin });
-      return buffer.toString('utf8', 0, bytesRead);
-    } finally {
-      await file.close();
-    }
-  } catch {
-    return '';
-  }
+  return readAt(path, begin, to - begin).then(String, () => '');
 }

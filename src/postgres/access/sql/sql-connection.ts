@@ -1,11 +1,11 @@
 import { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { Client, type ClientConfig } from 'pg';
+import { codeOf, reasonOf } from '../../../core/basics/thrown.ts';
 import { literal } from '../../../core/model/sql-quote.ts';
 import { atMost, type Deadline, onCancel, remainingMs, within } from '../../../system/deadline.ts';
 import { defaultPassword, type Login, withDefaultOptions } from '../../../system/libpq-defaults.ts';
 import { tlsOptions, type Transport, transportsFor } from '../../../system/libpq-tls.ts';
-import { reasonOf } from '../base/job-failure.ts';
 import { OneAtATime } from '../../../system/one-at-a-time.ts';
 import { type FailedBackend, SqlFailure, TLS_FILES_LATE } from '../base/sql-failure.ts';
 import { withForkFailure } from './fork-failure.ts';
@@ -361,11 +361,6 @@ export function isConnectionLost(error: unknown): boolean {
 function failureFrom(error: unknown, backend: FailedBackend | undefined): SqlFailure {
   const hint = error instanceof Error && 'hint' in error && typeof error.hint === 'string' ? error.hint : undefined;
   return new SqlFailure(reasonOf(error), codeOf(error), hint, backend);
-}
-
-function codeOf(error: unknown): string | undefined {
-  if (!(error instanceof Error) || !('code' in error)) return undefined;
-  return typeof error.code === 'string' ? error.code : undefined;
 }
 
 /** Whether only the statement failed, so that the connection is still usable. */

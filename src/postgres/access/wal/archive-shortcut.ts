@@ -2,6 +2,7 @@
 // repository. The same note makes its archive_command wait briefly. A failure here only means that PostgreSQL asks by itself.
 import { uptime } from 'node:os';
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Holding } from '../../../core/model/job.ts';
 import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import type { WalPosition } from '../../../core/model/lsn.ts';
@@ -11,7 +12,6 @@ import { atMost, type Deadline, deadlineIn, pause, within } from '../../../syste
 import { runProgram } from '../../../system/run-program.ts';
 import { exists, removeFile } from '../../../system/write-file.ts';
 import { archiveRequestHasEnded, endArchiveRequest } from '../processes/startup-process.ts';
-import { reasonOf } from '../base/job-failure.ts';
 import type { PostgresOptions } from '../base/options.ts';
 import { historyFileName } from '../formats/history-file.ts';
 import { segmentName } from '../formats/wal-segments.ts';

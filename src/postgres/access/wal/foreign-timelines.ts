@@ -2,11 +2,11 @@
 // has it while the leader runs on a lower one. restore-wal.sh reads the notes that this file writes, and adds to them.
 import { readdir, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { ControlData } from '../../../core/model/local-postgres.ts';
 import { maxLsn } from '../../../core/model/lsn.ts';
 import { atMost, type Deadline, within } from '../../../system/deadline.ts';
 import { exists, removeFile, touch } from '../../../system/write-file.ts';
-import { reasonOf } from '../base/job-failure.ts';
 import type { PostgresOptions } from '../base/options.ts';
 import { type ArchiveFiles, listedTimelines, writeNote } from './archive-notes.ts';
 import {

@@ -2,12 +2,12 @@
 // Kornak's own backups fill their gaps themselves.
 import { link, lstat, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { SqlStatus } from '../../../core/model/local-postgres.ts';
 import { deadlineIn, within } from '../../../system/deadline.ts';
 import { volumeOf } from '../../../system/disk-space.ts';
 import { ensureDirectory, exists, syncDirectory } from '../../../system/write-file.ts';
 import type { Binaries } from '../../access/programs/binaries.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { JobContext } from '../context/job-context.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { markArchived, readyFiles, serverSetting } from './archive-ready.ts';

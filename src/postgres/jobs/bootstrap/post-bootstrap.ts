@@ -1,9 +1,10 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import type { WrittenConfiguration } from '../../access/conf/configuration-files.ts';
 import { loginConninfo } from '../../access/sql/conninfo.ts';
-import { JobFailure, reasonOf } from '../../access/base/job-failure.ts';
+import { JobFailure } from '../../access/base/job-failure.ts';
 import { writePgpass } from '../../access/conf/pgpass.ts';
 import { programFailure, runProgram } from '../../../system/run-program.ts';
 import type { JobContext } from '../context/job-context.ts';

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import {
   type CollationContext,
   differIn,
@@ -19,7 +20,6 @@ import { askProgram } from '../../../system/run-program.ts';
 import { directoryVersion } from '../../access/data/data-directory.ts';
 import type { CompatibilityWatch, Findings } from '../../observe/fitness/compatibility-watch.ts';
 import { identityOf } from '../../observe/fitness/volume-record.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { withHint } from '../../access/base/problems.ts';
 import { type CollationRecord, readCollationRecord, writeCollationRecord } from './collation-record.ts';

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { hasCode, reasonOf } from '../../../core/basics/thrown.ts';
 import { type CollationMemory, PROVIDERS } from '../../../core/model/collations.ts';
 import { storedFile } from '../../../system/stored-file.ts';
 import { ensureDirectory } from '../../../system/write-file.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 
 export interface CollationRecord extends CollationMemory {
@@ -40,7 +40,7 @@ export function readCollationRecord(options: Pick<PostgresOptions, 'stateDir' | 
   try {
     return FILE.parse(readFileSync(collationRecordPath(options), 'utf8'));
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
+    if (!hasCode(error, 'ENOENT'))
       options.note?.(`ignoring ${collationRecordPath(options)}: ${reasonOf(error)}`, 'WARNING');
     return undefined;
   }

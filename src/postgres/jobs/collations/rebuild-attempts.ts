@@ -1,7 +1,7 @@
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { backOffMs } from '../../../core/model/back-off.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import type { Findings } from '../../observe/fitness/compatibility-watch.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { withHint } from '../../access/base/problems.ts';
 import { RebuildCrashes } from './rebuild-crashes.ts';

@@ -1,4 +1,5 @@
 // Rebuilds the indexes of a closed primary in this host's sort order. The catalogs hold all progress, so any primary can continue.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import {
   type CollationVersion,
   isChanged,
@@ -9,7 +10,6 @@ import {
 } from '../../../core/model/collations.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { defaultCollations, usedCollations } from '../../observe/fitness/compatibility-queries.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import { type Affected, affectedIn, type Boundary, type Query } from './affected.ts';
 import { endClientSessions } from '../../access/conf/closed-primary.ts';
 import {

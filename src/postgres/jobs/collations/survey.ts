@@ -1,6 +1,6 @@
 // Finds out what a rebuild would have to do. It reads only catalogs, and runs only on a member whose collation library has changed.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Provider } from '../../../core/model/collations.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { type Affected, affectedIn } from './affected.ts';
 import { DATABASES, isPartitionKey, rebuildOrder, totalBytes } from './reindex.ts';

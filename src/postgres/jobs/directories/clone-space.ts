@@ -1,4 +1,5 @@
 // Whether a clone fits: beside the data that it replaces, and on the disks as they are when it starts.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FollowTarget } from '../../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { atMost, type Deadline } from '../../../system/deadline.ts';
@@ -7,7 +8,7 @@ import { withDiskWatch } from '../../../system/disk-watch.ts';
 import { realPath } from '../../access/processes/find-postmaster.ts';
 import { sizesOf, tableDirectories } from '../../access/data/data-size.ts';
 import type { Relocation } from '../../access/data/relocate.ts';
-import { JobFailure, reasonOf } from '../../access/base/job-failure.ts';
+import { JobFailure } from '../../access/base/job-failure.ts';
 import type { JobContext } from '../context/job-context.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { withConnection } from '../../access/sql/sql-connection.ts';

@@ -1,12 +1,12 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FollowTarget } from '../../../core/model/job.ts';
 import { isEmptyDirectory } from '../../access/data/data-directory.ts';
 import { hasIdentity, identityOf } from '../../access/data/directory-identity.ts';
 import { atMost, type Deadline } from '../../../system/deadline.ts';
 import { isForeignEntry } from '../../disk/look.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import type { JobContext } from '../context/job-context.ts';
 import { clearStaleDirectories } from './stale-directories.ts';

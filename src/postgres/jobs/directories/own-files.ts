@@ -1,8 +1,9 @@
 import { access, constants, lstat, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { sizeUpTo } from '../../access/data/relocate.ts';
-import { JobFailure, reasonOf } from '../../access/base/job-failure.ts';
+import { JobFailure } from '../../access/base/job-failure.ts';
 import type { JobContext } from '../context/job-context.ts';
 import { programFailure, runProgram } from '../../../system/run-program.ts';
 import { ensureDirectory, replaceFile, syncAll, syncDirectory } from '../../../system/write-file.ts';

@@ -1,3 +1,4 @@
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { DivergenceRecord } from '../../../core/model/divergence-record.ts';
 import type { FollowTarget, Job, JobFacts } from '../../../core/model/job.ts';
 import { HA_ERRORS } from '../../../errors/ha.ts';
@@ -10,7 +11,7 @@ import { isExpendable } from './expendable.ts';
 import { fileTime } from '../../../system/file-time.ts';
 import { isDenied } from '../../../system/file-tree.ts';
 import { realPath } from '../../access/processes/find-postmaster.ts';
-import { JobFailure, reasonOf } from '../../access/base/job-failure.ts';
+import { JobFailure } from '../../access/base/job-failure.ts';
 import { filledLinks, keepAsLeftover, relink, targetOf } from '../../access/data/linked-directories.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { withHint } from '../../access/base/problems.ts';

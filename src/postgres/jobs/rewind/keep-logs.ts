@@ -2,10 +2,11 @@
 import type { Stats } from 'node:fs';
 import { constants, lstat, open, readdir, realpath, statfs } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { atMost, type Deadline, isOver, within } from '../../../system/deadline.ts';
 import { removeTree } from '../../../system/file-tree.ts';
+import { bytesAt } from '../../../system/read-range.ts';
 import { ensureDirectory } from '../../../system/write-file.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { collectorFile } from '../../access/logs/log-files.ts';
 
@@ -113,8 +114,7 @@ async function readEnd({ runAs }: Place, path: string, bytesMax: number): Promis
     const found = await file.stat();
     if (!isLog(found)) return undefined;
     const length = Math.min(found.size, bytesMax);
-    const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(length), position: found.size - length });
-    return { bytes: buffer.subarray(0, bytesRead), modified: found.mtime };
+    return { bytes: await bytesAt(file, found.size - length, length), modified: found.mtime };
   } finally {
     await file.close();
   }

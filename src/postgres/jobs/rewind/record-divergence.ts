@@ -1,6 +1,7 @@
 import { constants } from 'node:fs';
 import { copyFile, rename, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { HistoryEntry } from '../../../core/model/cluster.ts';
 import type { DivergenceRecord } from '../../../core/model/divergence-record.ts';
 import type { FollowTarget, Job, JobFacts } from '../../../core/model/job.ts';
@@ -18,7 +19,7 @@ import {
 } from '../directories/divergence-archive.ts';
 import { atMost } from '../../../system/deadline.ts';
 import { historyFileName, historyFromText, readHistory } from '../../access/formats/history-file.ts';
-import { JobFailure, reasonOf } from '../../access/base/job-failure.ts';
+import { JobFailure } from '../../access/base/job-failure.ts';
 import { namesOf } from './relation-names.ts';
 import { withConnection } from '../../access/sql/sql-connection.ts';
 import { replicationPlace } from '../../access/sql/sql-places.ts';

@@ -1,7 +1,8 @@
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FollowTarget } from '../../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import type { Deadline } from '../../../system/deadline.ts';
-import { JobFailure, reasonOf, Unreached } from '../../access/base/job-failure.ts';
+import { JobFailure, Unreached } from '../../access/base/job-failure.ts';
 import { type SqlConnection, withConnection } from '../../access/sql/sql-connection.ts';
 import { SqlFailure } from '../../access/base/sql-failure.ts';
 import type { JobContext } from '../context/job-context.ts';

@@ -1,8 +1,9 @@
 // pg_rewind copies the source's pg_control, but only the pages that differ. If only the source has checksums, every other page
 // would then fail its check, and pg_rewind does not notice that.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FollowTarget } from '../../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
-import { JobFailure, reasonOf, Unreached } from '../../access/base/job-failure.ts';
+import { JobFailure, Unreached } from '../../access/base/job-failure.ts';
 import { atMost } from '../../../system/deadline.ts';
 import { withConnection } from '../../access/sql/sql-connection.ts';
 import { replicationPlace } from '../../access/sql/sql-places.ts';

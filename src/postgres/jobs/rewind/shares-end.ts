@@ -1,7 +1,7 @@
-import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ControlData } from '../../../core/model/local-postgres.ts';
 import type { FollowTarget } from '../../../core/model/job.ts';
+import { readAt } from '../../../system/read-range.ts';
 import { withConnection } from '../../access/sql/sql-connection.ts';
 import { segmentName, segmentSize } from '../../access/formats/wal-segments.ts';
 import type { JobContext } from '../context/job-context.ts';
@@ -26,14 +26,4 @@ export async function sharesEnd(context: JobContext, control: ControlData, from:
   const text = `SELECT encode(pg_read_binary_file('pg_wal/${name}', ${offset}, ${length}, true), 'hex') AS bytes`;
   const theirs = await withConnection(place, 'divergence', deadline, (sql) => sql.value(text, 'bytes', deadline));
   return theirs === mine.toString('hex');
-}
-
-async function readAt(path: string, position: number, length: number): Promise<Buffer> {
-  const file = await open(path, 'r');
-  try {
-    const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(length), position });
-    return buffer.subarray(0, bytesRead);
-  } finally {
-    await file.close();
-  }
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { TouchedRelation } from '../../../core/model/divergence-record.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import { segmentSize, type WalRange } from '../../access/formats/wal-segments.ts';
 import { describeRecords, type Waldump } from '../../access/wal/waldump.ts';
 

@@ -1,6 +1,7 @@
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { assertNotCancelled, assertStopped, type JobContext } from '../context/job-context.ts';
 import type { JobFacts } from '../../../core/model/job.ts';
-import { JobFailure, reasonOf } from '../../access/base/job-failure.ts';
+import { JobFailure } from '../../access/base/job-failure.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { readRange, type WalReader } from '../../access/wal/recovery-end.ts';

@@ -1,9 +1,9 @@
 // Starts a new WAL segment before a switchover. The next synchronous standby streams the last segment from its beginning, once for
 // each timeline, and the new primary's first commit waits for that.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import { lsnToText } from '../../../core/model/lsn.ts';
 import { atMost, poll } from '../../../system/deadline.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { JobContext } from '../context/job-context.ts';
 
 const WAIT_MS = 3_000;

@@ -1,6 +1,7 @@
 // Applies `kornak.session_memory_limit` to the running server, as a soft RLIMIT_DATA. New sessions inherit it from the postmaster.
 // It runs beside the HA loop, and a start never depends on it. See docs/adr/0071-session-memory-limit.md.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import {
@@ -14,7 +15,6 @@ import type { SystemAccount } from '../../../system/as-account.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import { dataLimit, isAlive, isSameProcess, statusField } from '../../../system/process-table.ts';
 import { runProgram } from '../../../system/run-program.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import { type SqlPlace, withConnection } from '../../access/sql/sql-connection.ts';
 import { memoryBytes } from '../../access/processes/memory.ts';
 import { type ServerChild, serverChildren } from '../../access/processes/server-children.ts';

@@ -1,8 +1,8 @@
 // Queries on a standby can block replay for up to max_standby_streaming_delay, and a promotion waits for replay. Lowering that
 // setting does not help, because a startup process that is waiting for a query does not reload.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import { type Deadline, isOver } from '../../../system/deadline.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { interruptStartup } from '../../access/processes/startup-process.ts';
 import type { Sql } from '../../access/sql/sql-connection.ts';

@@ -1,4 +1,5 @@
 import { basename, join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { isServerProgram } from '../../../core/model/server-program.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { isLoginRefusal, loginRefusal } from '../../access/sql/login-refusal.ts';
@@ -8,7 +9,7 @@ import { rememberLinkedDirectories } from '../directories/stale-directories.ts';
 import { prepareFilledDirectory } from '../../access/data/prepare-directory.ts';
 import { atMost, isOver, pause, poll, remainingMs } from '../../../system/deadline.ts';
 import { sessionFaultOf } from '../../access/sql/session-fault.ts';
-import { JobFailure, reasonOf } from '../../access/base/job-failure.ts';
+import { JobFailure } from '../../access/base/job-failure.ts';
 import { killServer, serverProcesses } from '../../access/processes/kill-server.ts';
 import { executable, isAlive } from '../../../system/process-table.ts';
 import type { StartedServer } from '../../access/programs/postmaster.ts';

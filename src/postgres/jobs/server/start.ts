@@ -1,6 +1,7 @@
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Job, JobFacts } from '../../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
-import { JobFailure, reasonOf } from '../../access/base/job-failure.ts';
+import { JobFailure } from '../../access/base/job-failure.ts';
 import { assertRecoverable } from '../../access/conf/pending-restore.ts';
 import { removeIdlePlaceholders } from '../../access/wal/placeholders.ts';
 import { putStandbySignal, removeSignals } from '../../access/conf/signal-files.ts';

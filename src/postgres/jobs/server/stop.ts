@@ -1,9 +1,10 @@
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Job, JobFacts } from '../../../core/model/job.ts';
 import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { CheckpointWork } from '../../observe/status/checkpoint-work.ts';
 import { atMost, type Deadline, deadlineIn, isOver, poll, remainingMs, within } from '../../../system/deadline.ts';
-import { JobFailure, reasonOf } from '../../access/base/job-failure.ts';
+import { JobFailure } from '../../access/base/job-failure.ts';
 import { killServer, signal } from '../../access/processes/kill-server.ts';
 import { hasWalWriter, isOnlyArchiving, seemsOnlyArchiving } from '../archiving/last-archiving.ts';
 import { endLogicalSenders, LateStandbys, NO_SENDERS, unnamedClients, walSenders } from './wal-senders.ts';

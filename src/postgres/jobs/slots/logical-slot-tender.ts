@@ -1,10 +1,10 @@
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { LocalPostgres, PostmasterId, Slot } from '../../../core/model/local-postgres.ts';
 import type { LogicalSlotWork } from '../../../core/model/logical-slot.ts';
 import { lsnToText } from '../../../core/model/lsn.ts';
 import { known } from '../../../core/model/seen.ts';
 import { literal } from '../../../core/model/sql-quote.ts';
 import type { Deadline } from '../../../system/deadline.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { withConnection } from '../../access/sql/sql-connection.ts';
 import { SqlFailure } from '../../access/base/sql-failure.ts';

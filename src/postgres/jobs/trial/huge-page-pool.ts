@@ -1,12 +1,12 @@
 // Reads from the kernel how many huge pages a restart of this member's server would find.
 import { join } from 'node:path';
+import { KIB } from '../../../core/basics/magnitudes.ts';
 import { atMost, within } from '../../../system/deadline.ts';
 import { exists, readIfPresent } from '../../../system/write-file.ts';
 import { postmasterAtWork, realPath } from '../../access/processes/find-postmaster.ts';
 import type { TrialPlace } from './trial-place.ts';
 
 const POOLS = 'sys/kernel/mm/hugepages';
-const KIB = 1_024;
 const READ_MS = 5_000;
 
 /** The size that PostgreSQL uses without huge_page_size. Rejects if it is unknown. */

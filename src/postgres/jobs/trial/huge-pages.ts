@@ -1,11 +1,12 @@
 // With huge_pages=on, PostgreSQL does not start unless all of its shared memory fits in huge pages. A scratch server cannot test that,
 // because the running server holds the pages, so this compares the need with the kernel's counts.
 import { join } from 'node:path';
+import { KIB, MIB } from '../../../core/basics/magnitudes.ts';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import type { TrialLine } from '../../../core/config-change/settings-trial.ts';
 import { atMost } from '../../../system/deadline.ts';
 import { runProgram } from '../../../system/run-program.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import { programIn } from '../../access/base/options.ts';
 import { availablePages, defaultPageBytes } from './huge-page-pool.ts';
 import { endScratch, makeScratch } from './scratch-cluster.ts';
@@ -30,8 +31,6 @@ interface Need {
 
 type Finding = Omit<TrialLine, 'means'>;
 
-const KIB = 1_024;
-const MIB = 1_024 * KIB;
 const PAGE_SIZE_SINCE = 14;
 const MEMORY_SIZE_SINCE = 15;
 const ANSWER_MS = 10_000;

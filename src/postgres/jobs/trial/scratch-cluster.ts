@@ -2,9 +2,9 @@
 // once.
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { masked } from '../../../core/settings/mask.ts';
 import { atMost, deadlineIn, poll } from '../../../system/deadline.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import { killServer } from '../../access/processes/kill-server.ts';
 import { programIn } from '../../access/base/options.ts';
 import { programFailure, type ProgramResult, runProgram } from '../../../system/run-program.ts';

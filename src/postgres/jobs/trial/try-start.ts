@@ -1,5 +1,6 @@
 // Tests whether PostgreSQL would start with a set of settings, running one check after another until one fails.
 import { join, resolve } from 'node:path';
+import { MIB } from '../../../core/basics/magnitudes.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import type { SettingMap } from '../../../core/settings/read-settings.ts';
 import type { RoleSettings } from '../../../core/settings/role-settings.ts';
@@ -40,7 +41,6 @@ type Check = () => TrialLine | Promise<TrialLine>;
 type Parameters = ReadonlyMap<string, ServerParameter>;
 
 const BLOCK_BYTES = 8_192;
-const MIB = 1024 * 1024;
 /** Small values for the settings that use the most memory. */
 const SMALL = [
   '--shared_buffers=16MB',

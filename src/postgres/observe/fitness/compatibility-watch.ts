@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Concern } from '../../../core/model/fitness.ts';
 import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import { type Deadline, deadlineIn } from '../../../system/deadline.ts';
 import { isSameProcess } from '../../../system/process-table.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { type SqlConnection, withConnection } from '../../access/sql/sql-connection.ts';
 import { localPlace } from '../../access/sql/sql-places.ts';

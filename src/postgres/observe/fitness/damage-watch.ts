@@ -1,6 +1,6 @@
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Concern } from '../../../core/model/fitness.ts';
 import { knownDamage } from '../health/known-damage.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 
 const EVERY_MS = 5_000;

@@ -1,11 +1,11 @@
 // Finds the mistakes that make PostgreSQL ignore every reload: a syntax error, an unknown name, or a file that it cannot open.
 import { resolve } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Concern } from '../../../core/model/fitness.ts';
 import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
 import { isSameProcess } from '../../../system/process-table.ts';
 import { exists } from '../../../system/write-file.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import { configDirOf, confNamesOf, confPathOf, type PostgresOptions } from '../../access/base/options.ts';
 import { withConnection } from '../../access/sql/sql-connection.ts';
 import { localPlace } from '../../access/sql/sql-places.ts';

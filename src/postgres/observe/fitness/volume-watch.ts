@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { MissingVolume } from '../../../core/model/fitness.ts';
 import { jobHas } from '../../../core/model/job-kinds.ts';
 import type { Job } from '../../../core/model/job.ts';
@@ -6,7 +7,7 @@ import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { type Deadline, deadlineIn, pause, within } from '../../../system/deadline.ts';
 import { OneAtATime } from '../../../system/one-at-a-time.ts';
-import { JobFailure, reasonOf } from '../../access/base/job-failure.ts';
+import { JobFailure } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { inspectMounts, inspectVolumes, type TablespaceChange, WAL } from './inspect-volumes.ts';
 import { tablespaceChanges } from './tablespace-changes.ts';

@@ -1,5 +1,6 @@
 // Finds a standby whose primary went backwards on the same timeline, as after a crash recovery that the agent did not check.
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import type { LocalPostgres, StandbyStatus } from '../../../core/model/local-postgres.ts';
 import type { ServerTrouble } from '../../../core/model/healing.ts';
@@ -15,7 +16,6 @@ import { roundDown, segmentSize } from '../../access/formats/wal-segments.ts';
 import { waldumpOf } from '../../access/wal/waldump.ts';
 import type { Installation } from '../../access/programs/installation.ts';
 import type { Binaries } from '../../access/programs/binaries.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 
 /** In the data directory, so that it is set aside with the data that it describes. */
 const MARKER = 'kornak.ahead';

@@ -3,13 +3,13 @@ import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import { type FileOwner, readIfPresent } from '../../../system/write-file.ts';
 import { pidFrom } from '../../access/processes/find-postmaster.ts';
 import { childOf, isCheckpointer, type ServerChild, serverChildren } from '../../access/processes/server-children.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import { CrashLog } from './crash-log.ts';
 import { addCrashes, type Crash, CRASHES_MAX, crashText, type ProcessEnd } from './crash-record.ts';
 

@@ -1,3 +1,4 @@
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { NO_SERVER_HEALTH, type ServerHealth, type SessionFault } from '../../../core/model/health.ts';
 import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import type { CancelTimer, Clock } from '../../../ports/clock.ts';
@@ -15,7 +16,6 @@ import {
   withConnection,
 } from '../../access/sql/sql-connection.ts';
 import { isRejection, sessionFaultOf } from '../../access/sql/session-fault.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import { SqlFailure } from '../../access/base/sql-failure.ts';
 import { lockHolder, lsnWithLockRoom } from './lock-table.ts';
 

@@ -1,10 +1,10 @@
 // Asks the upstream why a standby cannot stream. The answers are SQLSTATEs and positions, so no log setting affects them.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { ServerTrouble } from '../../../core/model/healing.ts';
 import type { Upstream } from '../../../core/model/local-postgres.ts';
 import { type Lsn, lsnFromText, lsnToText, type WalPosition } from '../../../core/model/lsn.ts';
 import { judgeDivergence } from '../../../core/recovery/divergence.ts';
 import { atMost, type Deadline } from '../../../system/deadline.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 import { isLoginRefusal } from '../../access/sql/login-refusal.ts';
 import { type SqlConnection, withConnection } from '../../access/sql/sql-connection.ts';

@@ -1,6 +1,6 @@
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { RemoteServer, RemoteState } from '../../../core/model/inspection.ts';
 import type { Deadline } from '../../../system/deadline.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import { type SqlPlace, withConnection } from '../../access/sql/sql-connection.ts';
 import { SqlFailure } from '../../access/base/sql-failure.ts';
 

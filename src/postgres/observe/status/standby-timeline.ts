@@ -1,8 +1,8 @@
-import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Lsn } from '../../../core/model/lsn.ts';
 import { lsnFromText, maxLsn, LSN_ZERO } from '../../../core/model/lsn.ts';
 import type { Deadline } from '../../../system/deadline.ts';
+import { readAt } from '../../../system/read-range.ts';
 import { beginOf, historyFromText, PLACEHOLDER, readHistory } from '../../access/formats/history-file.ts';
 import { type SqlPlace, withConnection } from '../../access/sql/sql-connection.ts';
 import type { StatusAnswer } from './status-answer.ts';
@@ -133,14 +133,8 @@ async function hasPage(dataDir: string, timeline: number, end: Lsn, segmentBytes
   const pageAt = ((end - 1n) / PAGE_BYTES) * PAGE_BYTES;
   const file = join(dataDir, 'pg_wal', segmentName(timeline, pageAt, segmentBytes));
   try {
-    const handle = await open(file, 'r');
-    try {
-      // XLogPageHeaderData: magic (2 bytes), info (2), timeline (4), address of the page (8).
-      const { buffer } = await handle.read({ buffer: Buffer.alloc(16), position: Number(pageAt % segmentBytes) });
-      return buffer.readBigUInt64LE(8) === pageAt;
-    } finally {
-      await handle.close();
-    }
+    // XLogPageHeaderData: magic (2 bytes), info (2), timeline (4), address of the page (8).
+    return (await readAt(file, Number(pageAt % segmentBytes), 16)).readBigUInt64LE(8) === pageAt;
   } catch {
     return false;
   }

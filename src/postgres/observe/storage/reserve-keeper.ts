@@ -1,7 +1,7 @@
 import { join } from 'node:path';
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { VolumeHealth } from '../../../core/model/health.ts';
 import { fillReserve, registerReserve } from '../../../system/disk-reserve.ts';
-import { reasonOf } from '../../access/base/job-failure.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
 
 const CHECK_EVERY_MS = 60_000;

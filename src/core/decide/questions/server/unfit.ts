@@ -1,4 +1,5 @@
 // Detects what prevents the local PostgreSQL from serving as primary.
+import { MIB } from '../../../basics/magnitudes.ts';
 import type { VolumeHealth } from '../../../model/health.ts';
 import { jobHas } from '../../../model/job-kinds.ts';
 import type { Unfit } from '../../../model/memory/server.ts';
@@ -8,7 +9,6 @@ import { LIMITS } from '../../context/limits.ts';
 import { failingSessions, lostFilesProblem, mayRefillVolumes, missingVolume } from './own-fitness.ts';
 import { isAdvancing } from './progress.ts';
 
-const MIB = 1024 * 1024;
 const WORST_FIRST = ['stalled', 'failing', 'readOnly', 'full'] as const;
 
 export const VOLUME_TEXT = {
