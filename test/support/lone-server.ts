@@ -4,7 +4,7 @@ import { Client } from 'pg';
 import { onTestFinished } from 'vitest';
 import type { Context, Task } from '../../src/features/dump/tools.ts';
 import type { Query, SqlOptions } from '../../src/features/feature.ts';
-import type { Host } from '../../src/features/copies/host.ts';
+import type { Instance } from '../../src/features/copies/instance.ts';
 import { LoopDisk } from '../../lab/faults/loop-disk.ts';
 import { DEBIAN_MAJOR } from '../../src/local/cluster/product.ts';
 import { AS_POSTGRES, findServerOwner } from '../../src/local/process/postgres-account.ts';
@@ -130,11 +130,11 @@ export class LoneServer {
   }
 
   /** `systemId` is the value of the cluster's /initialize key. */
-  restoreHost(parameters: Readonly<Record<string, string>> = {}, systemId?: string): Host {
+  restoreHost(parameters: Readonly<Record<string, string>> = {}, systemId?: string): Instance {
     const context = this.#context(parameters, systemId);
     const binaries = { dir: binDirOf(this.version), majorVersion: this.version };
     const { member, signal } = context;
-    return { context, member, dataDir: this.dataDir, binaries, signal } as unknown as Host;
+    return { context, member, dataDir: this.dataDir, binaries, signal } as unknown as Instance;
   }
 
   dumpContext(path: string): Context {

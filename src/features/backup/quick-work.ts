@@ -1,6 +1,6 @@
 // Paces the background work that reacts to the cluster's keys and the member's state. It runs often only while those change.
 import type { LocalMember } from '../feature.ts';
-import type { BackupContext } from './member/setup.ts';
+import type { BackupContext } from './member/repository-setup.ts';
 
 const QUICK_MS = 500;
 const CALM_MS = 2_000;

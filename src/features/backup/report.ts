@@ -10,7 +10,7 @@ import { nextRun } from '../schedule.ts';
 import { gapsToText } from '../repository/coverage.ts';
 import { isSuspended } from './archive/suspension.ts';
 import { possibleLeaders } from './member/announcer.ts';
-import type { BackupContext } from './member/setup.ts';
+import type { BackupContext } from './member/repository-setup.ts';
 import { SCHEDULES } from './operations/automatic.ts';
 import { retentionProblem, surplusProblem } from './operations/expire.ts';
 import { runningJobs, type Service, type Services } from './operations/start.ts';

@@ -10,7 +10,7 @@ import { keepUnarchivedWal } from './archive/keep-wal.ts';
 import { within } from '../../system/deadline.ts';
 import type { LocalMember } from '../feature.ts';
 import { Announcer } from './member/announcer.ts';
-import { type BackupContext, Setup } from './member/setup.ts';
+import { type BackupContext, RepositorySetup } from './member/repository-setup.ts';
 import { Automatic } from './operations/automatic.ts';
 import { serveClone } from './operations/clone.ts';
 import { withdrawStaleDelegation } from './operations/delegate.ts';
@@ -22,7 +22,7 @@ import { settingsKeeper } from './saved-settings.ts';
 const SERVER_MS = 2_000;
 
 export async function startServices(context: BackupContext, member: LocalMember): Promise<Services> {
-  const setups = [new Setup(context, member), new Setup(context, member, 'second')] as const;
+  const setups = [new RepositorySetup(context, member), new RepositorySetup(context, member, 'second')] as const;
   const quick = new QuickWork(context, member);
   const services = await Promise.all([startService(setups[0], quick), startService(setups[1], quick)]);
   const [first, second] = services;
@@ -37,14 +37,14 @@ export async function startServices(context: BackupContext, member: LocalMember)
 }
 
 /** The directory has the secrets of a repository that was removed, and `backup list` would still find it there. */
-async function removeIfUnused(second: Setup): Promise<void> {
+async function removeIfUnused(second: RepositorySetup): Promise<void> {
   const { context } = second;
   if (second.isConfigured || !context.cluster().isCurrent || !(await exists(context.dir))) return;
   await second.stopArchiver();
   await removeTree(context.dir);
 }
 
-async function startService(setup: Setup, quick: QuickWork): Promise<Service> {
+async function startService(setup: RepositorySetup, quick: QuickWork): Promise<Service> {
   const { context } = setup;
   const writeHoldFile = async (): Promise<void> => {
     if (setup.name === 'first' || setup.isConfigured) await setup.writeHoldFile();

@@ -18,7 +18,7 @@ import { readAt } from '../../system/read-range.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { programFailure } from '../../system/run-program.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';
-import { type Host, postgresProgram, runAsPostgres, within } from './host.ts';
+import { type Instance, postgresProgram, runAsPostgres, within } from './instance.ts';
 import { OWN_SOCKET_RULE } from './access-rules.ts';
 import { extensionSettings, isolationSettings, originLimits, type Parameters } from './server-settings.ts';
 import { createSocketDirectory, removeSocketDirectory } from './socket-directory.ts';
@@ -43,9 +43,9 @@ const QUICK_STOP_MS = 5_000;
 const SQL_MS = 10_000;
 const LOG_TAIL_BYTES = 32_768;
 
-export async function readControl(host: Host, dir: string): Promise<CopyControl | string> {
-  const program = postgresProgram(host, 'pg_controldata');
-  const result = await runAsPostgres(host, { program, args: [dir], env: { LC_ALL: 'C' } }, SQL_MS);
+export async function readControl(local: Instance, dir: string): Promise<CopyControl | string> {
+  const program = postgresProgram(local, 'pg_controldata');
+  const result = await runAsPostgres(local, { program, args: [dir], env: { LC_ALL: 'C' } }, SQL_MS);
   const file = controlDataFromText(result.stdout);
   if (file === undefined) return programFailure('pg_controldata', result);
   const fields = controlFields(result.stdout);
@@ -66,7 +66,7 @@ export async function readControl(host: Host, dir: string): Promise<CopyControl 
 }
 
 export class CopyServer {
-  readonly host: Host;
+  readonly local: Instance;
   readonly dir: string;
   readonly logPath: string;
   /** By the wall clock, to compare with the times of files. */
@@ -76,12 +76,12 @@ export class CopyServer {
   #socketDir: string;
 
   /** Without `listen_addresses`, the port only names the socket in a private directory. */
-  constructor(host: Host, dir: string, port = 1) {
-    this.host = host;
+  constructor(local: Instance, dir: string, port = 1) {
+    this.local = local;
     this.dir = dir;
     this.#port = port;
-    this.#socketDir = host.context.dir;
-    this.logPath = join(host.context.dir, port === 1 ? 'restore.log' : 'inspect.log');
+    this.#socketDir = local.context.dir;
+    this.logPath = join(local.context.dir, port === 1 ? 'restore.log' : 'inspect.log');
   }
 
   /** It may change with each start. */
@@ -91,31 +91,31 @@ export class CopyServer {
 
   /** Where the configured superuser connects without a password. */
   get place(): SqlPlace {
-    const { database, superuser } = this.host.member.config().postgresql;
+    const { database, superuser } = this.local.member.config().postgresql;
     return { host: this.#socketDir, port: this.#port, database, login: { username: superuser.username } };
   }
 
   async control(): Promise<CopyControl> {
-    const control = await readControl(this.host, this.dir);
+    const control = await readControl(this.local, this.dir);
     if (typeof control === 'string') throw this.failure(control);
     return control;
   }
 
   /** Does not wait until it accepts connections. The server outlives the feature host, except in a drill. `recorded` replaces the settings in pg_control. */
   async start(parameters: Parameters, recorded?: Parameters): Promise<void> {
-    const { runAs } = this.host.member;
-    this.#socketDir = await createSocketDirectory(this.host, this.dir);
+    const { runAs } = this.local.member;
+    this.#socketDir = await createSocketDirectory(this.local, this.dir);
     const all = {
-      ...isolationSettings(this.host),
-      ...(await originLimits(this.host, this.dir)),
+      ...isolationSettings(this.local),
+      ...(await originLimits(this.local, this.dir)),
       ...(await this.#localSettings()),
       ...(recorded ?? (await this.control()).parameters),
       ...parameters,
     };
     const args = ['-D', this.dir, ...Object.entries(all).map(([name, value]) => `--${name}=${value}`)];
-    const postgres = postgresProgram(this.host, 'postgres');
+    const postgres = postgresProgram(this.local, 'postgres');
     const [program, programArgs] =
-      this.host.drill === undefined
+      this.local.drill === undefined
         ? asAccount(runAs, postgres, args)
         : asAccount(runAs, 'setpriv', ['--pdeathsig', 'QUIT', '--', postgres, ...args]);
     // The PostgreSQL account could have put a link in its place.
@@ -134,7 +134,7 @@ export class CopyServer {
   }
 
   async #localSettings(): Promise<Parameters> {
-    const { context, member } = this.host;
+    const { context, member } = this.local;
     const write = async (name: string, text: string): Promise<string> => {
       const path = join(context.dir, name);
       await writeFileIfChanged({ path, mode: 0o600, owner: member.runAs }, text);
@@ -142,7 +142,7 @@ export class CopyServer {
     };
     return {
       data_directory: this.dir,
-      config_file: await write('extensions.conf', extensionSettings(this.host)),
+      config_file: await write('extensions.conf', extensionSettings(this.local)),
       ident_file: await write('empty.conf', ''),
       hba_file: await write('hba.conf', OWN_SOCKET_RULE),
       unix_socket_directories: this.#socketDir,
@@ -162,7 +162,7 @@ export class CopyServer {
 
   /** Runs the statements as the configured superuser, and returns the first row of the last one. */
   sql(...statements: readonly string[]): Promise<Readonly<Record<string, unknown>>> {
-    const deadline = within(this.host, SQL_MS);
+    const deadline = within(this.local, SQL_MS);
     return withConnection(this.place, 'restore', deadline, async (connection) => {
       let row = {};
       for (const statement of statements) [row = {}] = await connection.query(statement, deadline);
@@ -172,7 +172,7 @@ export class CopyServer {
 
   /** Writes the dirty buffers, if the WAL has had a checkpoint since the last restartpoint. */
   async flush(): Promise<void> {
-    const deadline = within(this.host, STOP_MS);
+    const deadline = within(this.local, STOP_MS);
     await withConnection(this.place, 'restore', deadline, async (connection) => {
       for (const statement of ['SET statement_timeout = 0', 'CHECKPOINT']) await connection.query(statement, deadline);
     });
@@ -187,15 +187,15 @@ export class CopyServer {
   /** Shuts down cleanly, or throws. */
   async stop(): Promise<void> {
     if (this.#postmaster !== undefined && this.isRunning()) signal(this.#postmaster.pid, 'SIGINT');
-    await poll(() => (this.isRunning() ? undefined : true), POLL_MS, within(this.host, STOP_MS));
+    await poll(() => (this.isRunning() ? undefined : true), POLL_MS, within(this.local, STOP_MS));
     const { state } = (await this.control()).control;
     if (this.isRunning() || !state.startsWith('shut down')) throw this.failure('it did not shut down cleanly');
-    await removeSocketDirectory(this.host, this.dir);
+    await removeSocketDirectory(this.local, this.dir);
   }
 
   /** Ends everything that works on the copy, including what an earlier feature host started. Cannot be cancelled. */
   async kill(): Promise<void> {
-    const { clock } = this.host.context;
+    const { clock } = this.local.context;
     await killWritersOf(this.dir, clock);
     const postmaster = this.isRunning() ? this.#postmaster : postmasterAtWork(this.dir);
     // An immediate shutdown frees the shared memory, which SIGKILL would leave behind.
@@ -205,7 +205,7 @@ export class CopyServer {
       throw this.failure('its processes survived SIGKILL');
     // Until it died, the server could start another prefetch, which would re-create the directory of a deleted copy.
     await killWritersOf(this.dir, clock);
-    await removeSocketDirectory(this.host, this.dir);
+    await removeSocketDirectory(this.local, this.dir);
   }
 
   failure(detail: string): Refusal {

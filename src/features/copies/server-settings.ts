@@ -10,11 +10,11 @@ import {
   configuredParameter,
   configuredParameters,
   hasSucceeded,
-  type Host,
+  type Instance,
   postgresProgram,
   runAsPostgres,
   readAsPostgres,
-} from './host.ts';
+} from './instance.ts';
 import { withoutUnknownDefault } from '../../postgres/access/conf/standby-slots.ts';
 
 export type Parameters = Readonly<Record<string, string>>;
@@ -32,7 +32,7 @@ export const SCHEDULERS: ReadonlyMap<string, readonly [setting: string, off: str
 ]);
 
 /** These go on the command line, which overrides the restored postgresql.auto.conf without changing it. */
-export function isolationSettings({ binaries: { majorVersion }, drill }: Host): Parameters {
+export function isolationSettings({ binaries: { majorVersion }, drill }: Instance): Parameters {
   return {
     // Files of the new timeline are marked for archiving, and are archived once the copy is the cluster's primary.
     archive_mode: 'on',
@@ -85,63 +85,63 @@ const LOGGING: Parameters = {
   log_min_error_statement: 'panic',
 };
 
-export function originLimitName({ binaries }: Host): string {
+export function originLimitName({ binaries }: Instance): string {
   return binaries.majorVersion >= 18 ? 'max_active_replication_origins' : 'max_replication_slots';
 }
 
 /** Recovery needs room for every replication origin, and pg_control does not record that limit. */
-export async function originLimits(host: Host, dir: string): Promise<Parameters> {
+export async function originLimits(local: Instance, dir: string): Promise<Parameters> {
   const stored = await stat(join(dir, 'pg_logical/replorigin_checkpoint')).catch(() => undefined);
   const known = Math.max(
     Math.ceil((stored?.size ?? 0) / ORIGIN_BYTES),
-    Number(configuredParameter(host, originLimitName(host))) || 0,
+    Number(configuredParameter(local, originLimitName(local))) || 0,
   );
-  return { max_replication_slots: String(SPARE_ORIGINS), [originLimitName(host)]: String(known + SPARE_ORIGINS) };
+  return { max_replication_slots: String(SPARE_ORIGINS), [originLimitName(local)]: String(known + SPARE_ORIGINS) };
 }
 
 /** The member's settings for extensions, as a configuration file. They may be secret, so they stay off the command line. */
-export function extensionSettings(host: Host): string {
-  return Object.keys(configuredParameters(host))
+export function extensionSettings(local: Instance): string {
+  return Object.keys(configuredParameters(local))
     .filter((name) => /^\w+\.\w+$/.test(name))
-    .map((name) => `${confLine(name, configuredParameter(host, name))}\n`)
+    .map((name) => `${confLine(name, configuredParameter(local, name))}\n`)
     .join('');
 }
 
 /** As PostgreSQL would read it from the member's files, or as it is configured if the member has none. */
-export async function memberSetting(host: Host, name: string): Promise<string> {
-  const { dataDir } = host.member;
-  const file = confPathOf({ ...host.member.config().postgresql, dataDir });
-  return (await settingIn(host, dataDir, file, name)) || configuredParameter(host, name);
+export async function memberSetting(local: Instance, name: string): Promise<string> {
+  const { dataDir } = local.member;
+  const file = confPathOf({ ...local.member.config().postgresql, dataDir });
+  return (await settingIn(local, dataDir, file, name)) || configuredParameter(local, name);
 }
 
 /** Empty if the files are missing, or include others that are not on this host. */
-async function settingIn(host: Host, dir: string, file: string, name: string): Promise<string> {
+async function settingIn(local: Instance, dir: string, file: string, name: string): Promise<string> {
   const args = ['-C', name, '-D', dir, `--config_file=${file}`, `--data_directory=${dir}`];
-  const result = await runAsPostgres(host, { program: postgresProgram(host, 'postgres'), args }, ASK_MS);
+  const result = await runAsPostgres(local, { program: postgresProgram(local, 'postgres'), args }, ASK_MS);
   return hasSucceeded(result) ? result.stdout.trim() : '';
 }
 
-/** Why the host's programs would not start with the member's own files. PostgreSQL names the file and the line. */
-export async function refusedSettings(host: Host): Promise<string | undefined> {
-  const { dataDir, member } = host;
+/** Why the instance's programs would not start with the member's own files. PostgreSQL names the file and the line. */
+export async function refusedSettings(local: Instance): Promise<string | undefined> {
+  const { dataDir, member } = local;
   const file = confPathOf({ ...member.config().postgresql, dataDir });
   if (!(await exists(file)) || !(await exists(dataDir))) return undefined;
-  const text = (await readAsPostgres(host, file)) ?? '';
-  const adapted = withoutUnknownDefault(text, host.binaries.majorVersion);
-  if (adapted === text) return refusalOf(host, file);
+  const text = (await readAsPostgres(local, file)) ?? '';
+  const adapted = withoutUnknownDefault(text, local.binaries.majorVersion);
+  if (adapted === text) return refusalOf(local, file);
   // Includes are relative to the file.
   const trial = `${file}.${randomUUID()}`;
   await replaceFile({ path: trial, mode: 0o600, owner: member.runAs }, adapted);
   try {
-    return (await refusalOf(host, trial))?.replaceAll(trial, file);
+    return (await refusalOf(local, trial))?.replaceAll(trial, file);
   } finally {
     await removeFile(trial);
   }
 }
 
-async function refusalOf(host: Host, file: string): Promise<string | undefined> {
-  const args = ['-C', 'port', '-D', host.dataDir, `--config_file=${file}`];
-  const result = await runAsPostgres(host, { program: postgresProgram(host, 'postgres'), args }, ASK_MS);
+async function refusalOf(local: Instance, file: string): Promise<string | undefined> {
+  const args = ['-C', 'port', '-D', local.dataDir, `--config_file=${file}`];
+  const result = await runAsPostgres(local, { program: postgresProgram(local, 'postgres'), args }, ASK_MS);
   return hasSucceeded(result) ? undefined : lastLines(result.stderr, 20).replaceAll(/^.*?[A-Z]+: {2}/gm, '');
 }
 
@@ -151,10 +151,10 @@ export interface Libraries {
   readonly all: readonly string[];
 }
 
-export async function librariesFor(host: Host, dir: string): Promise<Libraries> {
+export async function librariesFor(local: Instance, dir: string): Promise<Libraries> {
   const name = 'shared_preload_libraries';
-  const file = join(dir, confNamesOf(host.member.config().postgresql).conf);
-  const texts = await Promise.all([memberSetting(host, name), settingIn(host, dir, file, name)]);
+  const file = join(dir, confNamesOf(local.member.config().postgresql).conf);
+  const texts = await Promise.all([memberSetting(local, name), settingIn(local, dir, file, name)]);
   const [member = [], original = []] = texts.map(librariesIn);
   return { member, all: [...new Set([...original, ...member])] };
 }

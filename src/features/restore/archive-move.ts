@@ -6,7 +6,7 @@ import type { JsonRecord } from '../../core/basics/json-record.ts';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { type Host, readView } from '../copies/host.ts';
+import { type Instance, readView } from '../copies/instance.ts';
 import { settingsFor } from '../repository/settings.ts';
 import type { RestoreRequest } from './request.ts';
 
@@ -39,7 +39,7 @@ function withMoves(config: JsonRecord, moves: readonly ArchiveMove[]): JsonRecor
 }
 
 /** Throws Refusal if the member's file would override the change to /config. */
-export function assertMovable({ context }: Host, moves: readonly ArchiveMove[] = []): void {
+export function assertMovable({ context }: Instance, moves: readonly ArchiveMove[] = []): void {
   if (moves.length === 0) return;
   const { local, shared } = context.sources();
   const moved = repositoriesOf(settingsFor({ local, shared: withMoves(shared, moves) }));
@@ -52,24 +52,24 @@ export function assertMovable({ context }: Host, moves: readonly ArchiveMove[] =
 type Copy = { readonly archiveMoves?: readonly ArchiveMove[] | undefined } | undefined;
 
 /** Changes /config. Call it while the cluster is stopped. It can be repeated. */
-export async function moveArchives(host: Host, copy: Copy): Promise<void> {
+export async function moveArchives(instance: Instance, copy: Copy): Promise<void> {
   const moves = copy?.archiveMoves ?? [];
-  await storeMoves(host, moves);
+  await storeMoves(instance, moves);
   for (const { location } of moves)
-    host.context.publish({ kind: 'archive.moved', text: `the cluster now archives into ${location}` });
+    instance.context.publish({ kind: 'archive.moved', text: `the cluster now archives into ${location}` });
 }
 
 /** For a restore that is rolled back, whether or not it had called `moveArchives`. */
-export function moveArchivesBack(host: Host, copy: Copy): Promise<void> {
+export function moveArchivesBack(instance: Instance, copy: Copy): Promise<void> {
   return storeMoves(
-    host,
+    instance,
     (copy?.archiveMoves ?? []).map((move) => ({ ...move, subdirectory: move.previous })),
   );
 }
 
-async function storeMoves(host: Host, moves: readonly ArchiveMove[]): Promise<void> {
+async function storeMoves(instance: Instance, moves: readonly ArchiveMove[]): Promise<void> {
   if (moves.length === 0) return;
-  const { context } = host;
-  const { raw = context.sources().shared, revision } = (await readView(host)).config;
+  const { context } = instance;
+  const { raw = context.sources().shared, revision } = (await readView(instance)).config;
   await context.dcs.writeConfig(context.scope, withMoves(raw, moves), revision);
 }

@@ -55,18 +55,18 @@ export const restoreFeature: Feature<'restore', Restorer> = {
     route({
       ...RESTORE_API.replication,
       doc: 'The subscriptions and logical slots on this member, for the plan of a restore.',
-      handle: async (_, restorer) => ok(await liveReplication(await restorer.host())),
+      handle: async (_, restorer) => ok(await liveReplication(await restorer.local())),
     }),
     route({
       ...RESTORE_API.version,
       doc: 'Whether this member could run that version of PostgreSQL, for the plan of a restore.',
       query: z.object({ major: z.string().regex(/^\d\d$/) }),
-      handle: async ({ query: { major } }, restorer) => ok(await checkVersion(await restorer.host(), Number(major))),
+      handle: async ({ query: { major } }, restorer) => ok(await checkVersion(await restorer.local(), Number(major))),
     }),
     route({
       ...RESTORE_API.archiveWal,
       doc: "Finish the primary's current WAL segment, and wait until it is archived.",
-      handle: async (_, restorer) => ok({ archived: await archiveCurrentWal(await restorer.host()) }),
+      handle: async (_, restorer) => ok({ archived: await archiveCurrentWal(await restorer.local()) }),
     }),
   ],
   start: (context) => new Restorer(context),

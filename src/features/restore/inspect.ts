@@ -15,66 +15,66 @@ import { invalidDatabaseNotes } from './copy/invalid-databases.ts';
 import { discardCopy, type Preparation, prepareCopy } from './copy/prepare.ts';
 import { awaitOpen, openWithLibraries, promote } from './copy/promote.ts';
 import { librariesFor, type Parameters } from '../copies/server-settings.ts';
-import type { Host } from '../copies/host.ts';
+import type { Instance } from '../copies/instance.ts';
 import { type CopyState, readRecord, writeRecord } from './records.ts';
 import { type RestoreRequest, targetText } from './request.ts';
 import type { Inspection } from './status.ts';
 import { readCurrentLogins, readMemberTls } from './inspection-access.ts';
-import { hostIn, removeScratch, whereItFits } from './inspection-place.ts';
+import { instanceIn, removeScratch, whereItFits } from './inspection-place.ts';
 
 const LOOPBACK = '127.0.0.1';
 
-export async function openInspection(host: Host): Promise<Inspection | undefined> {
-  const open = (await readRecord(host, 'inspection'))?.open;
+export async function openInspection(local: Instance): Promise<Inspection | undefined> {
+  const open = (await readRecord(local, 'inspection'))?.open;
   return open !== undefined && postmasterAtWork(open.data_dir) !== undefined ? open : undefined;
 }
 
 /** Returns the port to use. */
-export async function assertCanInspect(host: Host, { port = 0 }: RestoreRequest): Promise<number> {
-  const member = host.context.name;
-  if ((await openInspection(host)) !== undefined) throw new Refusal(RESTORE_ERRORS.inspectionRunning({ member }));
+export async function assertCanInspect(local: Instance, { port = 0 }: RestoreRequest): Promise<number> {
+  const member = local.context.name;
+  if ((await openInspection(local)) !== undefined) throw new Refusal(RESTORE_ERRORS.inspectionRunning({ member }));
   return bindBriefly({ host: LOOPBACK, port }).catch(() => {
     throw new Refusal(RESTORE_ERRORS.portInUse({ port, member }));
   });
 }
 
 export async function inspect(
-  host: Host,
+  local: Instance,
   request: RestoreRequest,
   progress: (now: TaskProgress) => void,
 ): Promise<Inspection> {
-  const port = await assertCanInspect(host, request);
-  await endInspection(host);
-  return whereItFits(host, (placed) =>
+  const port = await assertCanInspect(local, request);
+  await endInspection(local);
+  return whereItFits(local, (placed) =>
     openCopy(placed, request, { port, progress }).catch(async (error: unknown) => {
-      await endInspection(host);
+      await endInspection(local);
       throw error;
     }),
   );
 }
 
 async function openCopy(
-  host: Host,
+  local: Instance,
   request: RestoreRequest,
   { port, progress }: Required<Pick<Preparation, 'port' | 'progress'>>,
 ): Promise<Inspection> {
-  const { context, member, scratchDir } = host;
+  const { context, member, scratchDir } = local;
   let state: CopyState = { label: INSPECT_LABEL, request, tablespaces: [], missed: [] };
   const update = (change: Partial<CopyState>): Promise<void> => {
     state = { ...state, ...change };
-    return writeRecord(host, 'inspection', { ...state, scratchDir });
+    return writeRecord(local, 'inspection', { ...state, scratchDir });
   };
-  const { server, stopped } = await prepareCopy(host, { state: () => state, update, progress, port });
+  const { server, stopped } = await prepareCopy(local, { state: () => state, update, progress, port });
   progress({ phase: 'opening the copy' });
   const notes = await invalidDatabaseNotes(server);
-  const { statements, admitsUsers } = await readCurrentLogins(host);
+  const { statements, admitsUsers } = await readCurrentLogins(local);
   const tls = await reopenReadOnly(server, state.extracted?.highestTimeline ?? 0, statements);
   const user = member.config().postgresql.superuser.username;
   const places = { port, socket_dir: server.socketDir, data_dir: server.dir };
   const account = member.runAs?.user ?? ownAccountName();
   const logins = { user, account, tls, admits_users: admitsUsers };
   const open = { member: context.name, target: request.target, stopped, notes, ...logins, ...places };
-  await writeRecord(host, 'inspection', { ...state, scratchDir, open });
+  await writeRecord(local, 'inspection', { ...state, scratchDir, open });
   const text = `a copy of the cluster at ${targetText(request.target)} is open on port ${port} of ${context.name}`;
   context.publish({ kind: 'restore.inspecting', text });
   return open;
@@ -98,18 +98,18 @@ async function reopenReadOnly(
   aboveTimeline: number,
   statements: readonly string[],
 ): Promise<boolean> {
-  const { member, context } = server.host;
-  const tls = await readMemberTls(server.host);
+  const { member, context } = server.local;
+  const tls = await readMemberTls(server.local);
   await promote(server, aboveTimeline, statements);
   // A standby accepts the lower limit of workers only after a primary has recorded it.
-  const hasLibraries = (await librariesFor(server.host, server.dir)).all.length > 0;
+  const hasLibraries = (await librariesFor(server.local, server.dir)).all.length > 0;
   const libraries = hasLibraries ? await openWithLibraries(server) : {};
   if (hasLibraries) await server.stop();
   await writeFileIfChanged({ path: join(server.dir, 'standby.signal'), mode: 0o600, owner: member.runAs }, '');
   const open = async (settings: Parameters | undefined): Promise<boolean> => {
     await server.start({
       listen_addresses: LOOPBACK,
-      ...(await memberAccessRules(server.host)),
+      ...(await memberAccessRules(server.local)),
       archive_mode: 'off',
       recovery_target_timeline: 'current',
       ...libraries,
@@ -127,11 +127,11 @@ async function reopenReadOnly(
 }
 
 /** Returns false if there was no copy. */
-export async function endInspection(host: Host): Promise<boolean> {
-  const state = await readRecord(host, 'inspection');
+export async function endInspection(local: Instance): Promise<boolean> {
+  const state = await readRecord(local, 'inspection');
   if (state === undefined) return false;
-  await discardCopy(hostIn(host, state.scratchDir), state);
+  await discardCopy(instanceIn(local, state.scratchDir), state);
   if (state.scratchDir !== undefined) await removeScratch(state.scratchDir);
-  await writeRecord(host, 'inspection', undefined);
+  await writeRecord(local, 'inspection', undefined);
   return true;
 }

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { z } from 'zod';
 import { reasonOf } from '../../core/basics/thrown.ts';
 import { literal } from '../../core/model/sql-quote.ts';
-import type { Host } from '../copies/host.ts';
+import type { Instance } from '../copies/instance.ts';
 import type { Parameters } from '../copies/server-settings.ts';
 import { jsonRows } from '../query.ts';
 import { UNOBSERVED } from './copy/roles.ts';
@@ -43,10 +43,10 @@ const TLS = `SELECT json_object_agg(name, setting)::text AS tls FROM pg_settings
   WHERE name ~ '^ssl' AND name !~ 'passphrase' AND context = 'sighup'`;
 
 /** If the primary does not answer, only the superuser keeps its login. */
-export async function readCurrentLogins(host: Host): Promise<CurrentLogins> {
-  const { context, member, signal } = host;
+export async function readCurrentLogins(local: Instance): Promise<CurrentLogins> {
+  const { context, member, signal } = local;
   try {
-    const primary = remotePrimary(host, context.cluster().view) ?? member;
+    const primary = remotePrimary(local, context.cluster().view) ?? member;
     const [row] = await primary.sql({ timeoutMs: SQL_MS, signal }, (query) => query(ACCESS));
     if (row === undefined) throw new Error('the cluster has no primary');
     const statements = [...loginStatements(String(row['logins'])), ...connectStatements(String(row['databases']))];
@@ -62,7 +62,7 @@ export async function readCurrentLogins(host: Host): Promise<CurrentLogins> {
 }
 
 /** Undefined if the copy gets no TLS. Setup's rules then admit nobody over TCP. */
-export async function readMemberTls({ context, member, dataDir, signal }: Host): Promise<Parameters | undefined> {
+export async function readMemberTls({ context, member, dataDir, signal }: Instance): Promise<Parameters | undefined> {
   try {
     const [row = {}] = await member.sql({ timeoutMs: SQL_MS, signal }, (query) => query(TLS));
     const settings = z.record(z.string(), z.string()).parse(JSON.parse(String(row['tls'])));

@@ -1,14 +1,14 @@
 // Reaches the primary from a member that restores a copy.
 import { addressOf } from '../../api/status/cluster-document.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
-import type { Host } from '../copies/host.ts';
+import type { Instance } from '../copies/instance.ts';
 import type { LocalMember } from '../feature.ts';
 import { sqlOn } from '../host/run-sql.ts';
 import { runningPrimary } from './plan/survey.ts';
 
 /** Undefined unless another member is the primary. */
 export function remotePrimary(
-  { context, member }: Host,
+  { context, member }: Instance,
   view: ClusterView | undefined,
 ): Pick<LocalMember, 'sql'> | undefined {
   const primary = view && runningPrimary(view);

@@ -12,7 +12,7 @@ import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type Contents, type StoredFile, storedFile } from '../../system/stored-file.ts';
-import type { Host } from '../copies/host.ts';
+import type { Instance } from '../copies/instance.ts';
 import type { ArchiveMove } from './archive-move.ts';
 import type { RestoreRequest } from './request.ts';
 import { type Inspection, LAST_SWITCH, type LastSwitch } from './status.ts';
@@ -103,7 +103,7 @@ export const RESTORE_FILES: { readonly [Name in keyof Records]: StoredFile<Recor
   inspection: storedFile({ version: 1, schema: INSPECTED, ifUnreadable: 'ignore' }),
 };
 
-type Place = Pick<Host, 'context' | 'member'>;
+type Place = Pick<Instance, 'context' | 'member'>;
 
 export function readRecord<Name extends keyof Records>(place: Place, name: Name): Promise<Records[Name] | undefined> {
   return RESTORE_FILES[name].read(join(place.context.dir, `${name}.json`));

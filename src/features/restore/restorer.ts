@@ -9,7 +9,7 @@ import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { deadlineIn, isOver } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { FeatureContext } from '../feature.ts';
-import { type Host, hostOf, QUEUE_MS, readView } from '../copies/host.ts';
+import { type Instance, localInstance, QUEUE_MS, readView } from '../copies/instance.ts';
 import { assertCanInspect, endInspection, inspect, openInspection } from './inspect.ts';
 import { planRestore } from './plan/plan.ts';
 import { journalIfReadable, readRecord } from './records.ts';
@@ -20,7 +20,7 @@ import type { RestorePlan, RestoreStatus } from './status.ts';
 import { whereItFits } from './inspection-place.ts';
 
 type Kind = 'restore' | 'undo' | 'inspect';
-type Work = (host: Host, operation: RunningOperation) => Promise<unknown>;
+type Work = (local: Instance, operation: RunningOperation) => Promise<unknown>;
 
 interface Running {
   readonly kind: Kind;
@@ -38,31 +38,31 @@ export class Restorer {
     this.#context = context;
   }
 
-  host(): Promise<Host> {
-    return hostOf(this.#context, this.#context.signal);
+  local(): Promise<Instance> {
+    return localInstance(this.#context, this.#context.signal);
   }
 
   async status(): Promise<RestoreStatus> {
-    const host = await this.host();
-    const view = await readView(host);
+    const local = await this.local();
+    const view = await readView(local);
     // A refused start is reported to the request that made it.
     const started = await this.#running?.task.catch(() => undefined);
     return {
       unfinished: unfinishedRestore(view) ?? null,
       task: (started && this.#context.operations.task(started.id)) ?? null,
-      undo: await undoKind(host, view),
-      last: (await readRecord(host, 'last')) ?? null,
-      inspection: (await openInspection(host)) ?? null,
+      undo: await undoKind(local, view),
+      last: (await readRecord(local, 'last')) ?? null,
+      inspection: (await openInspection(local)) ?? null,
     };
   }
 
   async plan(request: RestoreRequest): Promise<RestorePlan> {
-    const host = await this.host();
+    const local = await this.local();
     if (request.inspect === true) {
-      await assertCanInspect(host, request);
-      return whereItFits(host, (placed) => planRestore(placed, request));
+      await assertCanInspect(local, request);
+      return whereItFits(local, (placed) => planRestore(placed, request));
     }
-    const plan = await planRestore(host, request);
+    const plan = await planRestore(local, request);
     await this.#context.operations.check({ kind: 'restore', resumes: true }).catch((error: unknown) => {
       if (!(error instanceof OperationConflict) || !this.#endsByItself(error.blocker)) throw error;
     });
@@ -72,21 +72,21 @@ export class Restorer {
   start(request: RestoreRequest, requestedBy: string | undefined, canAsk: boolean): Promise<TaskRecord> {
     const about = { requestedBy, detail: `to ${targetText(request.target)}` };
     return request.inspect === true
-      ? this.#run('inspect', { ...about, withoutEtcd: 'continue' }, (host, { progress }) =>
-          inspect(host, request, progress),
+      ? this.#run('inspect', { ...about, withoutEtcd: 'continue' }, (local, { progress }) =>
+          inspect(local, request, progress),
         )
-      : this.#run('restore', about, (host, operation) => startRestore(host, request, operation, canAsk));
+      : this.#run('restore', about, (local, operation) => startRestore(local, request, operation, canAsk));
   }
 
   /** If the restore is still running, returns its task. */
   resume(requestedBy: string | undefined, canAsk: boolean): Promise<TaskRecord> {
-    const work: Work = (host, operation) => resumeRestore(host, operation, canAsk);
+    const work: Work = (local, operation) => resumeRestore(local, operation, canAsk);
     return this.#restoring()?.task ?? this.#run('restore', { requestedBy }, work);
   }
 
   /** Cancels a running restore first, which rolls it back if it has not replaced the data. */
   async undo(action: NonNullable<RestoreStatus['undo']>, requestedBy: string | undefined): Promise<TaskRecord> {
-    const before = await journalIfReadable(await this.host());
+    const before = await journalIfReadable(await this.local());
     const running = this.#restoring();
     running?.cancel.abort();
     if (running !== undefined) this.#running = undefined;
@@ -94,16 +94,16 @@ export class Restorer {
     const grace = deadlineIn(this.#context.clock, OWNER_TTL_MS + 2_000);
     const waitsFor = (blocker: OperationRecord): boolean =>
       this.#endsByItself(blocker) || (isRestore(blocker) && !isOver(grace));
-    return this.#run('undo', { requestedBy, waitsFor }, async (host, operation) => {
+    return this.#run('undo', { requestedBy, waitsFor }, async (local, operation) => {
       await running?.ended;
       const isRolledBack =
-        action === 'abort' && before !== undefined && (await readRecord(host, 'journal')) === undefined;
+        action === 'abort' && before !== undefined && (await readRecord(local, 'journal')) === undefined;
       const outcome =
-        isRolledBack && (await readRecord(host, 'last'))?.id !== before.id
-          ? aborted(host, before.id)
-          : await undoRestore(host, action, operation);
+        isRolledBack && (await readRecord(local, 'last'))?.id !== before.id
+          ? aborted(local, before.id)
+          : await undoRestore(local, action, operation);
       // A cluster that had no primary before the restore gets none from undoing it.
-      if (before?.hadPrimary === true && action === 'abort') await awaitCluster(host, 0, operation.progress);
+      if (before?.hadPrimary === true && action === 'abort') await awaitCluster(local, 0, operation.progress);
       return outcome;
     });
   }
@@ -112,7 +112,7 @@ export class Restorer {
     const running = this.#running?.kind === 'inspect' ? this.#running : undefined;
     running?.cancel.abort();
     await running?.ended;
-    return (await endInspection(await this.host())) || running !== undefined;
+    return (await endInspection(await this.local())) || running !== undefined;
   }
 
   #restoring(): Running | undefined {
@@ -134,12 +134,12 @@ export class Restorer {
     const started = context.operations.start(
       { kind, resumes, waitMs: QUEUE_MS, waitsFor, ...more },
       async (operation) => {
-        const host = await hostOf(context, AbortSignal.any([operation.signal, cancel.signal]));
+        const local = await localInstance(context, AbortSignal.any([operation.signal, cancel.signal]));
         try {
-          host.signal.throwIfAborted();
-          return await work(host, operation);
+          local.signal.throwIfAborted();
+          return await work(local, operation);
         } catch (error) {
-          if (resumes) await unblockOthers(host, operation);
+          if (resumes) await unblockOthers(local, operation);
           throw cancel.signal.aborted ? new Refusal(RESTORE_ERRORS.cancelled({ kind })) : error;
         }
       },

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { confLine, withoutSettings } from '../../postgres/access/conf/postgresql-conf.ts';
 import { replaceIfChanged } from '../../system/write-file.ts';
 import { librariesFor, SCHEDULERS, schedulersAmong } from '../copies/server-settings.ts';
-import { type Host, readAsPostgres } from '../copies/host.ts';
+import { type Instance, readAsPostgres } from '../copies/instance.ts';
 import type { Replication } from './status.ts';
 
 export const REPLICATION = `SELECT
@@ -25,23 +25,23 @@ export function replicationFrom(row: Readonly<Record<string, unknown>> = {}): Re
   return { subscriptions: list('subscriptions'), logical_slots: list('logical_slots') };
 }
 
-export async function liveReplication({ member }: Host): Promise<Replication> {
+export async function liveReplication({ member }: Instance): Promise<Replication> {
   const [row] = await member.sql({ timeoutMs: SQL_MS }, (query) => query(REPLICATION));
   return replicationFrom(row);
 }
 
 /** postgresql.auto.conf overrides every other file, and reaches the replicas when they are rewound or cloned. */
-export async function turnOffSchedulers(host: Host, dir: string, schedulers: readonly string[]): Promise<void> {
+export async function turnOffSchedulers(local: Instance, dir: string, schedulers: readonly string[]): Promise<void> {
   const settings = new Map([...SCHEDULERS].filter(([name]) => schedulers.includes(name)).map(([, off]) => off));
   if (settings.size === 0) return;
   const path = join(dir, 'postgresql.auto.conf');
-  const others = withoutSettings((await readAsPostgres(host, path)) ?? '', (name) => settings.has(name));
+  const others = withoutSettings((await readAsPostgres(local, path)) ?? '', (name) => settings.has(name));
   const lines = [others.trimEnd(), ...[...settings].map(([name, off]) => confLine(name, off)), ''];
-  await replaceIfChanged({ path, mode: 0o600, owner: host.member.runAs }, undefined, lines.join('\n'));
+  await replaceIfChanged({ path, mode: 0o600, owner: local.member.runAs }, undefined, lines.join('\n'));
 }
 
-export async function schedulersOf(host: Host, dir: string): Promise<readonly string[]> {
-  return schedulersAmong((await librariesFor(host, dir)).all);
+export async function schedulersOf(local: Instance, dir: string): Promise<readonly string[]> {
+  return schedulersAmong((await librariesFor(local, dir)).all);
 }
 
 /** For a copy that runs beside its original. `replication` is undefined if the original cannot be asked. */

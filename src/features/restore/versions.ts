@@ -10,7 +10,7 @@ import { Refusal } from '../../system/refusal.ts';
 import { readUpgradeFile } from '../../system/upgrade-file.ts';
 import { RESTORE_API } from './api.ts';
 import { refusedSettings } from '../copies/server-settings.ts';
-import { type Host, within } from '../copies/host.ts';
+import { type Instance, within } from '../copies/instance.ts';
 import type { RestoreRequest } from './request.ts';
 import type { VersionCheck } from './status.ts';
 import type { Catalog } from './plan/catalog.ts';
@@ -25,41 +25,41 @@ export function isOfUpgradedCluster(view: ClusterView, systemId: string): boolea
 }
 
 /** The same member, with the programs for the data in `dir`. Throws Refusal if they are not installed. */
-export async function hostForCopy(host: Host, dir: string): Promise<Host> {
-  return withVersion(host, (await directoryVersion(dir)) ?? host.binaries.majorVersion);
+export async function instanceForCopy(local: Instance, dir: string): Promise<Instance> {
+  return withVersion(local, (await directoryVersion(dir)) ?? local.binaries.majorVersion);
 }
 
-async function withVersion(host: Host, major: number): Promise<Host> {
-  const { member, dataDir, binaries } = host;
-  if (major === binaries.majorVersion) return host;
+async function withVersion(local: Instance, major: number): Promise<Instance> {
+  const { member, dataDir, binaries } = local;
+  if (major === binaries.majorVersion) return local;
   const options = { ...member.config().postgresql, dataDir, binDir: member.binDir };
-  const found = await findMemberBinaries(options, within(host, FIND_MS), major);
+  const found = await findMemberBinaries(options, within(local, FIND_MS), major);
   if (found.kind === 'missing') throw new Refusal(found.problem);
-  return { ...host, binaries: found.binaries };
+  return { ...local, binaries: found.binaries };
 }
 
 /** Throws Refusal unless the members can run the backup. Only an upgraded cluster changes its version, and only for its own backups. */
 export async function assertVersion(
-  host: Host,
+  local: Instance,
   view: ClusterView,
   backup: Pick<Catalog, 'systemId' | 'successorId' | 'majorVersion'>,
   { inspect }: Pick<RestoreRequest, 'inspect'>,
 ): Promise<void> {
-  const [ours, member] = [host.binaries.majorVersion, host.context.name];
+  const [ours, member] = [local.binaries.majorVersion, local.context.name];
   const { systemId, majorVersion: theirs = ours } = backup;
   if (theirs === ours) return;
   // A rebuilt cluster has no record of its upgrades, but its stanza has.
   const isEarlier = inspect === true && backup.successorId !== undefined;
   if (!isEarlier && !isOfUpgradedCluster(view, systemId))
     throw new Refusal(RESTORE_ERRORS.wrongVersion({ theirs, ours, member }));
-  await withVersion(host, theirs);
+  await withVersion(local, theirs);
   if (inspect === true) return;
   // A restore must work when members are lost, so one that does not answer is no obstacle.
   const call = { ...RESTORE_API.version, params: { major: theirs }, budgetMs: ASK_MS };
   const others = view.members.filter(({ name }) => name !== member);
   const answers = await Promise.all([
-    checkVersion(host, theirs),
-    ...others.map((each) => callFeature(host.context, each, call).catch(() => undefined)),
+    checkVersion(local, theirs),
+    ...others.map((each) => callFeature(local.context, each, call).catch(() => undefined)),
   ]);
   const obstacles = answers.flatMap((answer) => answer?.obstacle ?? []);
   if (obstacles.length > 0)
@@ -69,14 +69,14 @@ export async function assertVersion(
     );
 }
 
-export async function checkVersion(host: Host, major: number): Promise<VersionCheck> {
-  const detail = await withVersion(host, major).then(refusedSettings, reasonOf);
-  return { obstacle: detail === undefined ? null : `${host.context.name} cannot run PostgreSQL ${major}: ${detail}` };
+export async function checkVersion(local: Instance, major: number): Promise<VersionCheck> {
+  const detail = await withVersion(local, major).then(refusedSettings, reasonOf);
+  return { obstacle: detail === undefined ? null : `${local.context.name} cannot run PostgreSQL ${major}: ${detail}` };
 }
 
 /** A kept member stays untouched only while the cluster keeps the system identifier that the upgrade gave it. */
 export async function assertSparesKept(
-  { dataDir, context }: Pick<Host, 'dataDir' | 'context'>,
+  { dataDir, context }: Pick<Instance, 'dataDir' | 'context'>,
   view: ClusterView,
   systemId: string,
 ): Promise<void> {

@@ -7,23 +7,23 @@ import { BACKUP_API } from '../backup/api.ts';
 import { logFailure } from '../host/problem-of.ts';
 import { settingsFor } from '../repository/settings.ts';
 import type { BackupListing } from '../repository/status.ts';
-import type { Site } from './journal.ts';
+import type { UpgradingMember } from './journal.ts';
 import { callOn } from './peers.ts';
 import type { UpgradePlan } from './protocol.ts';
 
 const RETRY_MS = 1_000;
 const WAIT_MS = 60_000;
 
-function isBackedUp({ context }: Site): boolean {
+function isBackedUp({ context }: UpgradingMember): boolean {
   return hasRepository(settingsFor(context.sources()));
 }
 
-function isPaired({ context }: Site): boolean {
+function isPaired({ context }: UpgradingMember): boolean {
   return hasSecond(settingsFor(context.sources()));
 }
 
-function list(site: Site, repo: RepositoryName): Promise<BackupListing> {
-  return callOn(site, site.context.name, { ...BACKUP_API.list, params: { repo } });
+function list(local: UpgradingMember, repo: RepositoryName): Promise<BackupListing> {
+  return callOn(local, local.context.name, { ...BACKUP_API.list, params: { repo } });
 }
 
 function isUsable({ backups }: BackupListing): boolean {
@@ -31,10 +31,10 @@ function isUsable({ backups }: BackupListing): boolean {
 }
 
 /** After the upgrade, a repository can no longer receive the old version's WAL or a backup of it. */
-export async function checkRepositories(site: Site): Promise<Pick<UpgradePlan, 'problems' | 'warnings'>> {
-  if (!isPaired(site)) return { problems: [], warnings: [] };
-  const status = await callOn(site, site.context.name, BACKUP_API.status);
-  const second = await list(site, 'second').catch(reasonOf);
+export async function checkRepositories(local: UpgradingMember): Promise<Pick<UpgradePlan, 'problems' | 'warnings'>> {
+  if (!isPaired(local)) return { problems: [], warnings: [] };
+  const status = await callOn(local, local.context.name, BACKUP_API.status);
+  const second = await list(local, 'second').catch(reasonOf);
   const reasons = [status, status.second].flatMap((each) =>
     each?.suspension === undefined ? [] : [`${each.location} has had no full backup since it was suspended`],
   );
@@ -50,38 +50,38 @@ export async function checkRepositories(site: Site): Promise<Pick<UpgradePlan, '
 }
 
 /** Exempts the backups from before the upgrade from the retention, or with `false` ends that. */
-export async function keepOldBackups(site: Site, keep: boolean): Promise<void> {
-  if (isBackedUp(site)) await callOn(site, site.context.name, { ...BACKUP_API.keepForUpgrade, body: { keep } });
+export async function keepOldBackups(local: UpgradingMember, keep: boolean): Promise<void> {
+  if (isBackedUp(local)) await callOn(local, local.context.name, { ...BACKUP_API.keepForUpgrade, body: { keep } });
 }
 
 /** For a rollback or an undo, which a failure here must not prevent. */
-export function tryKeepingOldBackups(site: Site, keep: boolean): Promise<void> {
-  return keepOldBackups(site, keep).catch((error: unknown) => logFailure(site.context.log, 'upgrade', error));
+export function tryKeepingOldBackups(local: UpgradingMember, keep: boolean): Promise<void> {
+  return keepOldBackups(local, keep).catch((error: unknown) => logFailure(local.context.log, 'upgrade', error));
 }
 
 /** Reading a repository makes the backup feature run `stanza-upgrade`, once it sees this member as the archiving primary. */
-async function upgradeStanza(site: Site, repo: RepositoryName): Promise<BackupListing> {
-  const deadline = deadlineIn(site.context.clock, WAIT_MS, site.signal);
-  return (await poll(() => list(site, repo).catch(() => undefined), RETRY_MS, deadline)) ?? list(site, repo);
+async function upgradeStanza(local: UpgradingMember, repo: RepositoryName): Promise<BackupListing> {
+  const deadline = deadlineIn(local.context.clock, WAIT_MS, local.signal);
+  return (await poll(() => list(local, repo).catch(() => undefined), RETRY_MS, deadline)) ?? list(local, repo);
 }
 
 /** One backup runs at a time, so the backup scheduler takes this one. */
-function secondNotes(site: Site): Promise<readonly string[]> {
-  return upgradeStanza(site, 'second').then(
+function secondNotes(local: UpgradingMember): Promise<readonly string[]> {
+  return upgradeStanza(local, 'second').then(
     (listing) => (isUsable(listing) ? [] : ['A full backup to the second repository follows automatically.']),
     (error: unknown) => [`Repair the second repository, which receives no WAL: ${reasonOf(error)}`],
   );
 }
 
 /** After a change of the major version, in either direction. Returns notes for the operator. */
-export async function startBackup(site: Site): Promise<readonly string[]> {
-  const { context } = site;
-  if (!isBackedUp(site)) return [];
-  const [first, notes] = await Promise.all([upgradeStanza(site, 'first'), isPaired(site) ? secondNotes(site) : []]);
+export async function startBackup(local: UpgradingMember): Promise<readonly string[]> {
+  const { context } = local;
+  if (!isBackedUp(local)) return [];
+  const [first, notes] = await Promise.all([upgradeStanza(local, 'first'), isPaired(local) ? secondNotes(local) : []]);
   // The backup scheduler may have been quicker.
   if (isUsable(first)) return notes;
   const running = context.operations.list().find(({ kind, state }) => kind === 'backup' && state === 'running');
-  const { id } = running ?? (await callOn(site, context.name, { ...BACKUP_API.create, body: { type: 'full' } }));
+  const { id } = running ?? (await callOn(local, context.name, { ...BACKUP_API.create, body: { type: 'full' } }));
   return [
     `A full backup has started as operation ${id}. New commits can be restored only once it has finished.`,
     ...notes,

@@ -36,7 +36,7 @@ export const upgradeFeature: Feature<'upgrade', Upgrader> = {
     route({
       ...UPGRADE_API.cleanup,
       doc: 'What an operator must do on this member before the old version is removed.',
-      handle: async (_, { site }) => ok({ notes: await cleanupNotes(site) }),
+      handle: async (_, { local }) => ok({ notes: await cleanupNotes(local) }),
     }),
     route({
       ...UPGRADE_API.plan,
@@ -71,7 +71,7 @@ export const upgradeFeature: Feature<'upgrade', Upgrader> = {
       ...FOLLOW_SOURCE,
       doc: 'In a standby cluster: one step of cloning it again from its source, which now runs the version `to`.',
       body: SOURCE_STEP,
-      handle: async ({ body }, { site }) => ok(await followSource(site, body)),
+      handle: async ({ body }, { local }) => ok(await followSource(local, body)),
     }),
   ],
   start(context) {

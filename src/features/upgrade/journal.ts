@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { UpgradeHold } from '../../core/model/local-postgres.ts';
 import { readUpgradeFile, writeUpgradeFile } from '../../system/upgrade-file.ts';
-import type { Host } from '../copies/host.ts';
+import type { Instance } from '../copies/instance.ts';
 import { type Version, VERSION } from './protocol.ts';
 
 const JOURNAL = z.object({
@@ -29,32 +29,36 @@ const JOURNAL = z.object({
 export type Journal = Readonly<z.infer<typeof JOURNAL>>;
 
 /** A member whose programs need not be known. */
-export type Site = Omit<Host, 'binaries'>;
+export type UpgradingMember = Omit<Instance, 'binaries'>;
 
-export async function readJournal({ dataDir }: Site): Promise<Journal | undefined> {
+export async function readJournal({ dataDir }: UpgradingMember): Promise<Journal | undefined> {
   return JOURNAL.optional().parse((await readUpgradeFile(dataDir))?.journal);
 }
 
-export async function writeJournal(site: Site, journal: Journal): Promise<void> {
+export async function writeJournal(local: UpgradingMember, journal: Journal): Promise<void> {
   const { from, to, stage } = journal;
   const isNew = stage === 'switching' || stage === 'switched' || stage === 'discarding';
-  await write(site, isNew ? [to, from] : [from, to], journal, isNew ? journal.configCopiedFrom : undefined);
+  await write(local, isNew ? [to, from] : [from, to], journal, isNew ? journal.configCopiedFrom : undefined);
 }
 
 /** Ends the hold. `current` is the cluster's version. */
-export async function closeJournal(site: Site, current: Programs, configMovedFrom?: string): Promise<void> {
-  await write(site, [current], undefined, configMovedFrom);
+export async function closeJournal(local: UpgradingMember, current: Programs, configMovedFrom?: string): Promise<void> {
+  await write(local, [current], undefined, configMovedFrom);
 }
 
 /** Makes the agent clone with these programs, and run them on data of their version. */
-export async function recordPrograms(site: Site, current: Programs, configMovedFrom?: string): Promise<void> {
-  await write(site, [current], await readJournal(site), configMovedFrom);
+export async function recordPrograms(
+  local: UpgradingMember,
+  current: Programs,
+  configMovedFrom?: string,
+): Promise<void> {
+  await write(local, [current], await readJournal(local), configMovedFrom);
 }
 
 type Programs = Pick<Version, 'major' | 'bin_dir'>;
 
 async function write(
-  { dataDir, member }: Site,
+  { dataDir, member }: UpgradingMember,
   versions: readonly [Programs, ...Programs[]],
   journal: Journal | undefined,
   configMovedFrom: string | undefined,

@@ -6,14 +6,14 @@ import { UPGRADE_ERRORS } from '../../errors/features/upgrade.ts';
 import { deadlineIn, poll } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { UPGRADE_API } from './api.ts';
-import type { Site } from './journal.ts';
+import type { UpgradingMember } from './journal.ts';
 import { type MemberStep, STEP_RESULTS, type StepResults } from './protocol.ts';
 
 /** A member answers within this time, with or without a result. So a dead one is noticed soon, however long the step is. */
 export const ANSWER_MS = 5_000;
 const CALL_MS = 65_000;
 
-export function callOn<Body>({ context }: Site, name: string, call: FeatureCall<Body>): Promise<Body> {
+export function callOn<Body>({ context }: UpgradingMember, name: string, call: FeatureCall<Body>): Promise<Body> {
   const member = context.cluster().view?.members.find((each) => each.name === name);
   if (member === undefined)
     return Promise.reject(new Refusal(UPGRADE_ERRORS.step({ member: name, detail: 'its agent is not running' })));
@@ -23,7 +23,7 @@ export function callOn<Body>({ context }: Site, name: string, call: FeatureCall<
 const RESULTS: { readonly [Name in keyof StepResults]: SchemaOf<StepResults[Name]> } = STEP_RESULTS.shape;
 
 export async function askMember<Name extends keyof StepResults>(
-  site: Site,
+  local: UpgradingMember,
   name: string,
   body: MemberStep & { readonly step: Name },
   budgetMs: number,
@@ -35,9 +35,9 @@ export async function askMember<Name extends keyof StepResults>(
     response: z.object({ result: schema.optional() }),
     budgetMs: Math.min(budgetMs, 3 * ANSWER_MS),
   };
-  const ask = async () => (await callOn(site, name, call)).result;
-  const result = await poll(ask, 1, deadlineIn(site.context.clock, budgetMs, site.signal));
+  const ask = async () => (await callOn(local, name, call)).result;
+  const result = await poll(ask, 1, deadlineIn(local.context.clock, budgetMs, local.signal));
   if (result !== undefined) return result;
-  site.signal.throwIfAborted();
+  local.signal.throwIfAborted();
   throw new Refusal(UPGRADE_ERRORS.step({ member: name, detail: `"${body.step}" timed out` }));
 }

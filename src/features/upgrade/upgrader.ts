@@ -6,13 +6,13 @@ import { UPGRADE_ERRORS } from '../../errors/features/upgrade.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
-import { type Host, hostOf, readView } from '../copies/host.ts';
+import { type Instance, localInstance, readView } from '../copies/instance.ts';
 import { refusalOf } from './check/review.ts';
 import { assertPrimary, survey } from './check/survey.ts';
 import { unregister } from './data/debian.ts';
-import { hostsFor } from './data/programs.ts';
+import { instancesFor } from './data/programs.ts';
 import { fileAction, requestAction, requestState } from './decide.ts';
-import { readJournal, type Site } from './journal.ts';
+import { readJournal, type UpgradingMember } from './journal.ts';
 import { Participant, stopOf } from './participant.ts';
 import type { UpgradeRequest, UpgradeStatus } from './protocol.ts';
 import { afterStart, isComplete } from './run/afterwards.ts';
@@ -21,25 +21,25 @@ import { Run } from './run/run.ts';
 import { transferFailure } from './transfer/channel.ts';
 
 export type Caller = Pick<OperationRequest, 'requestedBy' | 'parent'>;
-type Work = (host: Host, operation: RunningOperation) => Promise<unknown>;
+type Work = (instance: Instance, operation: RunningOperation) => Promise<unknown>;
 
 const LOOK_MS = 1_000;
 const RESUME_EVERY_MS = 10_000;
 
 export class Upgrader {
   readonly participant: Participant;
-  readonly #site: Site;
+  readonly #local: UpgradingMember;
   #running: { readonly task: Promise<TaskRecord>; readonly isPlan: boolean } | undefined;
   #run: Run | undefined;
   #request = { state: '', sinceMs: 0 };
   #resume = { systemId: '', atMs: 0 };
 
   constructor(context: FeatureContext<'upgrade'>, member: LocalMember) {
-    this.#site = { context, member, dataDir: member.dataDir, signal: context.signal };
-    this.participant = new Participant(this.#site);
+    this.#local = { context, member, dataDir: member.dataDir, signal: context.signal };
+    this.participant = new Participant(this.#local);
     // An earlier agent may have ended between recording the new version and this step.
     void this.participant.exclusively(async () => {
-      if ((await readJournal(this.#site).catch(() => undefined))?.stage === 'switched') await unregister(this.#site);
+      if ((await readJournal(this.#local).catch(() => undefined))?.stage === 'switched') await unregister(this.#local);
     });
     let wake: (() => void) | undefined;
     context.onChange(() => wake?.());
@@ -53,12 +53,12 @@ export class Upgrader {
     });
   }
 
-  get site(): Site {
-    return this.#site;
+  get local(): UpgradingMember {
+    return this.#local;
   }
 
   async status(): Promise<UpgradeStatus> {
-    const journal = await readJournal(this.#site);
+    const journal = await readJournal(this.#local);
     // A refused start is reported to the request that made it.
     const started = this.#running?.isPlan === false ? await this.#running.task.catch(() => undefined) : undefined;
     const part = journal && {
@@ -68,23 +68,23 @@ export class Upgrader {
       to: journal.to.major,
       stopped_at: journal.stoppedAt ?? null,
     };
-    return { task: (started && this.#site.context.operations.task(started.id)) ?? null, part: part ?? null };
+    return { task: (started && this.#local.context.operations.task(started.id)) ?? null, part: part ?? null };
   }
 
   async plan(request: Parameters<typeof survey>[1], caller: Caller): Promise<TaskRecord> {
-    await this.#site.context.operations.check({ kind: 'upgrade', parent: caller.parent });
+    await this.#local.context.operations.check({ kind: 'upgrade', parent: caller.parent });
     return this.#start(
       { ...caller, isLocal: true },
-      async (host, { progress }) => (await survey(host, request, progress)).plan,
+      async (instance, { progress }) => (await survey(instance, request, progress)).plan,
     );
   }
 
   upgrade(request: UpgradeRequest, caller: Caller): Promise<TaskRecord> {
-    return this.#start({ ...caller, detail: `to PostgreSQL ${request.to}` }, async (host, operation) => {
-      const { plan, facts, changes } = await survey(host, request, operation.progress);
+    return this.#start({ ...caller, detail: `to PostgreSQL ${request.to}` }, async (instance, operation) => {
+      const { plan, facts, changes } = await survey(instance, request, operation.progress);
       if (plan.problems.length > 0) throw new Refusal(refusalOf(plan.problems));
       this.#run = new Run({
-        ...(await hostsFor(host, request)),
+        ...(await instancesFor(instance, request)),
         plan,
         facts,
         changes,
@@ -99,13 +99,13 @@ export class Upgrader {
   /** If an operation is still running, returns its task. */
   resume(caller: Caller): Promise<TaskRecord> {
     if (this.#running?.isPlan === false) return this.#running.task;
-    assertPrimary(this.#site);
-    return this.#start({ ...caller, detail: 'resume' }, (host, operation) => afterStart(host, operation, []));
+    assertPrimary(this.#local);
+    return this.#start({ ...caller, detail: 'resume' }, (instance, operation) => afterStart(instance, operation, []));
   }
 
   undo(caller: Caller): Promise<TaskRecord> {
-    return this.#start({ ...caller, detail: 'undo' }, (host, operation) =>
-      undoUpgrade(host, operation, this.participant),
+    return this.#start({ ...caller, detail: 'undo' }, (instance, operation) =>
+      undoUpgrade(instance, operation, this.participant),
     );
   }
 
@@ -114,12 +114,12 @@ export class Upgrader {
   }
 
   part(name: string): Promise<string> {
-    if (this.#run?.sender === undefined) throw transferFailure(`${this.#site.context.name} is not running an upgrade`);
+    if (this.#run?.sender === undefined) throw transferFailure(`${this.#local.context.name} is not running an upgrade`);
     return this.#run.sender.part(name);
   }
 
   #start(request: Omit<OperationRequest, 'kind'>, work: Work): Promise<TaskRecord> {
-    const { context } = this.#site;
+    const { context } = this.#local;
     if (this.#running !== undefined)
       throw new Refusal(
         UPGRADE_ERRORS.notReady({
@@ -128,7 +128,7 @@ export class Upgrader {
         }),
       );
     const started = context.operations.start({ kind: 'upgrade', ...request }, async (operation) =>
-      work(await hostOf(context, operation.signal), operation),
+      work(await localInstance(context, operation.signal), operation),
     );
     void Promise.allSettled([started.then(({ result }) => result)]).then(() => (this.#running = this.#run = undefined));
     this.#running = { task: started.then(({ record }) => record()), isPlan: request.isLocal === true };
@@ -137,12 +137,12 @@ export class Upgrader {
 
   /** The last known view only says whether to look. Each action is decided again from a linearizable read. */
   async #recover(): Promise<void> {
-    const site = this.#site;
-    const { context, member } = site;
+    const local = this.#local;
+    const { context, member } = local;
     const { view, isCurrent } = context.cluster();
     if (view === undefined || !isCurrent || this.#running !== undefined) return;
-    if (this.#requestAction(view) !== undefined) await this.#endRequest(await readView(site));
-    const journal = await readJournal(site);
+    if (this.#requestAction(view) !== undefined) await this.#endRequest(await readView(local));
+    const journal = await readJournal(local);
     if (journal !== undefined && fileAction(journal, view) !== undefined) await this.participant.settle();
     await this.participant.followVersion(view);
     if (journal?.stage === 'switched' && member.status()?.isPrimary === true)
@@ -150,8 +150,8 @@ export class Upgrader {
   }
 
   async #resumeIfDue(systemId: string, { initialize }: ClusterView): Promise<void> {
-    const { clock, name } = this.#site.context;
-    if (initialize.value !== systemId || isComplete(this.#site, systemId)) return;
+    const { clock, name } = this.#local.context;
+    if (initialize.value !== systemId || isComplete(this.#local, systemId)) return;
     if (this.#resume.systemId === systemId && clock.bootMs() < this.#resume.atMs) return;
     this.#resume = { systemId, atMs: clock.bootMs() + RESUME_EVERY_MS };
     await this.resume({ requestedBy: `the agent of ${name}` });
@@ -160,7 +160,7 @@ export class Upgrader {
   }
 
   #requestAction(view: ClusterView): ReturnType<typeof requestAction> {
-    const { clock, name } = this.#site.context;
+    const { clock, name } = this.#local.context;
     const state = requestState(view);
     if (state !== this.#request.state) this.#request = { state, sinceMs: clock.bootMs() };
     return this.#running === undefined ? requestAction(view, name, clock.bootMs() - this.#request.sinceMs) : undefined;
@@ -171,8 +171,8 @@ export class Upgrader {
     if (run === undefined || action === undefined) return;
     await (action === 'abort'
       ? this.participant.abort(run.id, run.kind)
-      : stopOf(this.#site, run.id, run.kind).release());
+      : stopOf(this.#local, run.id, run.kind).release());
     const text = `the ${run.kind} on ${run.member} was interrupted, and no longer stops the cluster`;
-    if (run.phase !== 'starting') this.#site.context.publish({ kind: 'upgrade.interrupted', text, level: 'WARNING' });
+    if (run.phase !== 'starting') this.#local.context.publish({ kind: 'upgrade.interrupted', text, level: 'WARNING' });
   }
 }

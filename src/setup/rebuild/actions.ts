@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
-import { BULK_MS } from '../../features/copies/host.ts';
+import { BULK_MS } from '../../features/copies/instance.ts';
 import { RESTORE_FILES } from '../../features/restore/records.ts';
 import { RESTORE_OUTCOME } from '../../features/restore/status.ts';
 import { deadlineIn, within } from '../../system/deadline.ts';

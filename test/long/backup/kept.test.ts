@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'no
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { archivingCommands } from '../../../src/config/features/backup-commands.ts';
 import { Watcher } from '../../../src/features/backup/archive/watcher.ts';
-import { type BackupContext, Setup } from '../../../src/features/backup/member/setup.ts';
+import { type BackupContext, RepositorySetup } from '../../../src/features/backup/member/repository-setup.ts';
 import { takeBackup } from '../../../src/features/backup/operations/backup.ts';
 import { drill, drillNextKept } from '../../../src/features/backup/operations/drill.ts';
 import { expireOnRequest, planBackup } from '../../../src/features/backup/operations/expire.ts';
@@ -43,7 +43,7 @@ async function backedUp(server: LoneServer, program: string, retention: object, 
     keys: memoryKeys(),
     operations: { list: () => [] },
   } as unknown as BackupContext;
-  const setup = new Setup(context, host.member);
+  const setup = new RepositorySetup(context, host.member);
   const watcher = new Watcher(setup);
   const task = { ...TASK, child: (_: unknown, work: (child: object) => unknown) => work(TASK) };
   const operation = { setup, watcher, task, deadline: setup.deadline(600_000) } as unknown as Operation;
@@ -76,9 +76,10 @@ async function backedUp(server: LoneServer, program: string, retention: object, 
     },
     async problems() {
       await watcher.inspect();
-      return statusOf([operation, { setup: new Setup(context, host.member, 'second'), watcher }]).problems.map(
-        ({ code }) => code,
-      );
+      return statusOf([
+        operation,
+        { setup: new RepositorySetup(context, host.member, 'second'), watcher },
+      ]).problems.map(({ code }) => code);
     },
     async ordersIn(value: string) {
       await endInspection(host);

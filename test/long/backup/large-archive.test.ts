@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { StandInBucket } from '../../../lab/backup/stand-in-bucket.ts';
 import { selfSigned } from '../../../src/features/backup/operations/certificate.ts';
 import { afterBackup, expiringNow, expiryRuns } from '../../../src/features/backup/operations/retention.ts';
-import { within } from '../../../src/features/copies/host.ts';
+import { within } from '../../../src/features/copies/instance.ts';
 import { readCatalog } from '../../../src/features/repository/archive-scanner.ts';
 import { coverageOf } from '../../../src/features/repository/coverage.ts';
 import { readInfo } from '../../../src/features/repository/pgbackrest/catalog.ts';

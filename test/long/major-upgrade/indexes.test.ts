@@ -2,7 +2,7 @@
 import { statfsSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { RunningOperation } from '../../../src/client/record/operation.ts';
-import type { Site } from '../../../src/features/upgrade/journal.ts';
+import type { UpgradingMember } from '../../../src/features/upgrade/journal.ts';
 import { type TextFacts, textFactsSql } from '../../../src/features/upgrade/check/text-support.ts';
 import { affectedIn, type TextChanges } from '../../../src/postgres/jobs/collations/affected.ts';
 import { IndexRebuild } from '../../../src/features/upgrade/indexes/rebuild.ts';
@@ -64,7 +64,10 @@ test.skipIf(process.getuid?.() !== 0)('an index is not rebuilt on a disk that it
   writeFileSync(`${disk}/filler`, Buffer.alloc(bavail * bsize - 2_000_000));
   const host = server.restoreHost();
   const keys = { read: () => ({ value: { version: 1, system_id: '1', changes: NONE } }), update: () => undefined };
-  const rebuild = await IndexRebuild.open({ ...host, context: { ...host.context, keys } } as unknown as Site, '1');
+  const rebuild = await IndexRebuild.open(
+    { ...host, context: { ...host.context, keys } } as unknown as UpgradingMember,
+    '1',
+  );
   const child: RunningOperation['child'] = (_, work) => work({ signal: host.signal } as RunningOperation);
   const notes = await rebuild?.concurrently({ child }, () => undefined);
   expect(notes?.join()).toMatch(/^Rebuilt 1 index[^]*tight in database postgres: its disk has/);

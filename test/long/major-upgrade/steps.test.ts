@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { lsnToText } from '../../../src/core/model/lsn.ts';
 import { UPGRADE_ERRORS } from '../../../src/errors/features/upgrade.ts';
-import type { Host } from '../../../src/features/copies/host.ts';
+import type { Instance } from '../../../src/features/copies/instance.ts';
 import { authRoleSql } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
 import { OLD_LOOKUP_SQL } from '../../../src/features/routing/pgbouncer/old-lookup/sql.ts';
 import { checkColumnOptions } from '../../../src/features/upgrade/check/column-options.ts';
@@ -21,7 +21,7 @@ import {
 } from '../../../src/features/upgrade/data/directories.ts';
 import { pgUpgrade, pgUpgradeCheck } from '../../../src/features/upgrade/data/pg-upgrade.ts';
 import { setLookupHidden } from '../../../src/features/upgrade/data/pooler-lookup.ts';
-import { controlOf, hostsFor, runTool } from '../../../src/features/upgrade/data/programs.ts';
+import { controlOf, instancesFor, runTool } from '../../../src/features/upgrade/data/programs.ts';
 import { assertDrained, originSettings, recreateReplication } from '../../../src/features/upgrade/data/replication.ts';
 import { stopServer, Workshop } from '../../../src/features/upgrade/data/workshop.ts';
 import type { Journal } from '../../../src/features/upgrade/journal.ts';
@@ -47,7 +47,7 @@ async function check(server: LoneServer, trial: Trial, more: object = {}) {
   return (await checkMember(host, { step: 'check', id: 'one', ...TARGET, ...needs, ...more }, trial)).problems;
 }
 
-async function journalOf({ dataDir }: Host): Promise<Journal> {
+async function journalOf({ dataDir }: Instance): Promise<Journal> {
   const version = { system_id: '', bin_dir: '/' };
   const [from, to] = [
     { ...version, major: 14 },
@@ -131,7 +131,7 @@ describe.skipIf([14, 18].some((version) => binDirOf(version) === undefined))(
       const [server, dir] = [await startLoneShop(14), scratchDirectory('fast')];
       await addTablespace(server, `${dir}/fast`);
       await server.sql("select pg_create_logical_replication_slot('feed', 'pgoutput')");
-      const { old, next } = await hostsFor(server.restoreHost(), TARGET);
+      const { old, next } = await instancesFor(server.restoreHost(), TARGET);
       const early = await readFacts(old);
       await server.sql('create unlogged table cache as select 1 as value');
       await server.sql("select pg_replication_slot_advance('feed', pg_current_wal_lsn())");

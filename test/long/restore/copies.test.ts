@@ -4,14 +4,14 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Redacted } from '../../../src/core/model/redacted.ts';
 import { isVerifierOf } from '../../../src/postgres/access/sql/password-verifier.ts';
 import { TargetMissed } from '../../../src/features/restore/copy/recover.ts';
-import type { Host } from '../../../src/features/copies/host.ts';
+import type { Instance } from '../../../src/features/copies/instance.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import type { RestoreRequest } from '../../../src/features/restore/request.ts';
 import { LoneServer, valueAt } from '../../support/lone-server.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
 import { scratchDirectory } from '../../support/restores.ts';
 
-function open(host: Host, request: Partial<RestoreRequest>) {
+function open(host: Instance, request: Partial<RestoreRequest>) {
   onTestFinished(async () => void (await endInspection(host)));
   return inspect(host, { target: { kind: 'latest', value: '' }, inspect: true, ...request }, () => undefined);
 }

@@ -43,7 +43,7 @@ function read(hasPrimary: boolean, target: object = {}) {
   const sql = async (text: string) => ({ ...(await copy.sql(text))[0], ...target });
   const members = [member('a', { role: 'primary', connUrl: `postgres://127.0.0.1:${primary.options.port}/postgres` })];
   return readPasswords(
-    { host, sql } as never,
+    { local: host, sql } as never,
     view({ leader: hasPrimary ? leaderKey('a') : undefined, members }),
     file,
   );

@@ -8,7 +8,7 @@ import { runDrill } from '../../../src/features/backup/operations/run-drill.ts';
 import type { Operation } from '../../../src/features/backup/operations/start.ts';
 import { readCatalog } from '../../../src/features/repository/archive-scanner.ts';
 import { writeRepository } from '../../../src/features/repository/pgbackrest/repository.ts';
-import { type Host, within } from '../../../src/features/copies/host.ts';
+import { type Instance, within } from '../../../src/features/copies/instance.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import { survey } from '../../../src/features/restore/plan/survey.ts';
 import type { RestoreRequest } from '../../../src/features/restore/request.ts';
@@ -22,26 +22,26 @@ import { scratchDirectory } from '../../support/restores.ts';
 const target = { kind: 'latest', value: '' } as const;
 const ORDERS = 'create table orders as select 1 as value';
 
-async function hostOn(server: LoneServer, program: string, path = server.repository): Promise<Host> {
+async function hostOn(server: LoneServer, program: string, path = server.repository): Promise<Instance> {
   const host = server.restoreHost({}, await server.sql('select system_identifier as value from pg_control_system()'));
   const sources = () => ({ local: { kornak: { backup: { program, repository: { path } } } }, shared: {} });
   return { ...host, context: { ...host.context, sources } };
 }
 
-async function ordersIn(host: Host, request: Partial<RestoreRequest>): Promise<string> {
+async function ordersIn(host: Instance, request: Partial<RestoreRequest>): Promise<string> {
   onTestFinished(async () => void (await endInspection(host)));
   const copy = await inspect(host, { target, inspect: true, ...request }, () => undefined);
   return valueAt({ host: copy.socket_dir, port: copy.port }, 'table orders');
 }
 
-async function read(host: Host) {
+async function read(host: Instance) {
   const input = { settings: settingsFor(host.context.sources()), stanza: 'demo', dir: `${host.context.dir}/reader` };
   const repository = await writeRepository(input, host.member.runAs, within(host, 60_000));
   const catalog = await readCatalog(repository, within(host, 60_000));
   return { repository, catalog, coverage: coverageOf(catalog) };
 }
 
-async function drill(host: Host, ...queries: readonly string[]) {
+async function drill(host: Instance, ...queries: readonly string[]) {
   const checks = queries.map((sql) => ({ database: SHOP, sql }));
   const context = { ...host.context, settings: () => ({ processes: 1, drill: { amcheck: true, checks } }) };
   const operation = {

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSy
 import { expect, onTestFinished, test } from 'vitest';
 import { adoptConfiguration } from '../../../src/features/restore/copy/copy-files.ts';
 import { discardCopy } from '../../../src/features/restore/copy/prepare.ts';
-import type { Host } from '../../../src/features/copies/host.ts';
+import type { Instance } from '../../../src/features/copies/instance.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import type { CopyState } from '../../../src/features/restore/records.ts';
 import type { Target } from '../../../src/features/restore/request.ts';
@@ -26,7 +26,7 @@ async function open(server: LoneServer, target: Target) {
 }
 
 /** All that a restore does before it stops the cluster. */
-function prepare(host: Host, first: Partial<CopyState>) {
+function prepare(host: Instance, first: Partial<CopyState>) {
   let state: CopyState = { label: 'copy', tablespaces: [], missed: [], ...first };
   onTestFinished(() => discardCopy(host, state));
   const update = (change: Partial<CopyState>) => Promise.resolve(void (state = { ...state, ...change }));

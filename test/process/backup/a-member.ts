@@ -11,7 +11,7 @@ import { Redacted } from '../../../src/core/model/redacted.ts';
 import { operationsOf } from '../../../src/core/operations/record.ts';
 import { coverageOf } from '../../../src/features/repository/coverage.ts';
 import type { Watcher } from '../../../src/features/backup/archive/watcher.ts';
-import { type BackupContext, Setup } from '../../../src/features/backup/member/setup.ts';
+import { type BackupContext, RepositorySetup } from '../../../src/features/backup/member/repository-setup.ts';
 import type { FeatureEvent, FeatureKeys, LocalMember } from '../../../src/features/feature.ts';
 import { leaderKey, member, view } from '../../support/core-builders.ts';
 import { OperationsRig } from '../../support/operations-rig.ts';
@@ -45,7 +45,7 @@ export class ScriptedMember {
   readonly rig = new OperationsRig();
   readonly process = this.rig.process('pg1');
   readonly events: string[] = [];
-  readonly setup: Setup;
+  readonly setup: RepositorySetup;
   readonly watcher: Watcher;
   isPrimary = true;
   view = view({ leader: leaderKey('pg1'), members: [member('pg1'), member('pg2')] });
@@ -65,7 +65,7 @@ export class ScriptedMember {
     this.on('version', 'echo pgBackRest 2.45');
     this.on('backup', `echo 'P00   INFO: new backup label = ${NEW}'`);
     this.on('expire', `echo 'P00   INFO: repo1: expire full backup ${OLD}'`);
-    this.setup = new Setup(this.#context(backup, stopped.signal), this.#member());
+    this.setup = new RepositorySetup(this.#context(backup, stopped.signal), this.#member());
     const inspection = () => {
       const coverage = coverageOf(this.catalog);
       return { catalog: this.catalog, coverage, listing: coverage };

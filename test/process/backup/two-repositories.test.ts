@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { standbyMarkerOf } from '../../../src/config/features/backup-commands.ts';
 import type { JsonRecord } from '../../../src/core/basics/json-record.ts';
 import { isSuspended, resumeArchiving, shareSuspension } from '../../../src/features/backup/archive/suspension.ts';
-import { Setup } from '../../../src/features/backup/member/setup.ts';
+import { RepositorySetup } from '../../../src/features/backup/member/repository-setup.ts';
 import { startOnRequest } from '../../../src/features/backup/operations/start.ts';
 import { changeState, putRecord } from '../../../src/features/backup/records.ts';
 import { within } from '../../../src/system/deadline.ts';
@@ -19,7 +19,7 @@ mkdir -p "$home/spool/archive/shop/out" && : >"$home/spool/archive/shop/out/\${f
 
 async function aPair(backup: JsonRecord = {}) {
   const pg1 = new ScriptedMember({ backlog_max: '3MB', second: { repository: { path: '/second' } }, ...backup });
-  const setups = { first: pg1.setup, second: new Setup(pg1.setup.feature, pg1.setup.member, 'second') };
+  const setups = { first: pg1.setup, second: new RepositorySetup(pg1.setup.feature, pg1.setup.member, 'second') };
   await Promise.allSettled(Object.values(setups).map((setup) => setup.repository()));
   pg1.on('archive-push', PUSH);
   /** Asks for the first of this many segments. */
@@ -33,9 +33,9 @@ async function aPair(backup: JsonRecord = {}) {
   return { pg1, ...setups, archive };
 }
 
-const fail = ({ context }: Setup): void => writeFileSync(`${context.dir}/broken`, '');
-const stored = ({ context }: Setup): number => readdirSync(`${context.dir}/spool/archive/shop/out`).length;
-const isMarked = ({ context }: Setup): boolean => existsSync(`${context.dir}/archive-suspended`);
+const fail = ({ context }: RepositorySetup): void => writeFileSync(`${context.dir}/broken`, '');
+const stored = ({ context }: RepositorySetup): number => readdirSync(`${context.dir}/spool/archive/shop/out`).length;
+const isMarked = ({ context }: RepositorySetup): boolean => existsSync(`${context.dir}/archive-suspended`);
 
 test.each([
   ['first', 'second'],
@@ -78,7 +78,7 @@ test.each([
   ['this member', resumeArchiving],
   [
     'another member',
-    async (setup: Setup) => {
+    async (setup: RepositorySetup) => {
       await changeState(setup.context.keys, setup.id, { suspension: undefined });
       await shareSuspension(setup, true);
     },

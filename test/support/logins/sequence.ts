@@ -1,6 +1,6 @@
 // Runs the commands that change access in a seeded random order, and compares the server with the model after each.
 import { expect } from 'vitest';
-import { readView } from '../../../src/features/copies/host.ts';
+import { readView } from '../../../src/features/copies/instance.ts';
 import { INSPECT_LABEL } from '../../../src/features/copies/places.ts';
 import { discardCopy, prepareCopy } from '../../../src/features/restore/copy/prepare.ts';
 import type { CopyState } from '../../../src/features/restore/records.ts';

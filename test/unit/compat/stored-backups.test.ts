@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ARCHIVE_NOTES } from '../../../src/config/features/backup-commands.ts';
 import { SavedScan } from '../../../src/features/backup/archive/saved-scan.ts';
 import { expiryObstacle, nextRoster } from '../../../src/features/backup/keeping/roster.ts';
-import type { Setup } from '../../../src/features/backup/member/setup.ts';
+import type { RepositorySetup } from '../../../src/features/backup/member/repository-setup.ts';
 import {
   changeState,
   damagedIn,
@@ -46,7 +46,7 @@ describe('stored by 0.5.0', () => {
     const dir = await directoryWith(stored.files);
     const recheck = vi.spyOn(ArchiveScanner.prototype, 'recheck');
     onTestFinished(() => recheck.mockRestore());
-    const setup = { id: '/mnt/backups shop', context: { dir }, repository: () => ({}) } as unknown as Setup;
+    const setup = { id: '/mnt/backups shop', context: { dir }, repository: () => ({}) } as unknown as RepositorySetup;
     const contents = { systemId: '7', archiveId: '15-1', backups: [] } as unknown as Contents;
     const deadline = deadlineIn(realClock, 60_000);
     await new SavedScan(setup).recheck(contents, [], deadline);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { locationOf } from '../../../src/config/features/backup-repository.ts';
 import { type BackupSettings, repositoriesOf, secondOf } from '../../../src/config/features/backup.ts';
-import type { Host } from '../../../src/features/copies/host.ts';
+import type { Instance } from '../../../src/features/copies/instance.ts';
 import { settingsFor } from '../../../src/features/repository/settings.ts';
 import {
   archiveMovesFor,
@@ -40,7 +40,7 @@ test('a rollback returns the archive to its place', async () => {
     read: () => Promise.resolve({ view: { config } }),
     writeConfig: (_: string, raw: object) => Promise.resolve(Object.assign(config, { raw })),
   };
-  const host = { context: { dcs, publish: () => undefined } } as unknown as Host;
+  const host = { context: { dcs, publish: () => undefined } } as unknown as Instance;
   const copy = { archiveMoves: archiveMovesFor(settingsFor(sources), NEW, {}) };
   await moveArchives(host, copy);
   expect(config.raw).toEqual(documentOf({ subdirectory: NEW }));
@@ -51,7 +51,7 @@ test('a rollback returns the archive to its place', async () => {
 test("a restore is refused if the member's file would keep the archive in the old place", () => {
   const check = (backup: object) => () => {
     const context = { name: 'a', sources: () => ({ ...sources, local: documentOf(backup) }) };
-    assertMovable({ context } as unknown as Host, archiveMovesFor(settingsFor(sources), OLD, EARLIER));
+    assertMovable({ context } as unknown as Instance, archiveMovesFor(settingsFor(sources), OLD, EARLIER));
   };
   expect(check(BUCKETS)).not.toThrow();
   expect(check({ ...BUCKETS, subdirectory: OLD })).toThrow(

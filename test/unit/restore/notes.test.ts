@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Host } from '../../../src/features/copies/host.ts';
+import type { Instance } from '../../../src/features/copies/instance.ts';
 import { replacementNotes } from '../../../src/features/restore/side-effects.ts';
 import { registrationWarning } from '../../../src/features/restore/source/registration.ts';
 import { member, patroniMember, view } from '../../support/core-builders.ts';
@@ -10,7 +10,7 @@ test.each([
   ['has operation records', false, view({ members: [member('a')] })],
 ])('the plan warns about expiry if the source %s: %s', (_, warns, origin) => {
   const request = { target: { kind: 'latest', value: '' }, from_cluster: 'shop' } as const;
-  expect(registrationWarning({ context: { scope: 'copy' } } as Host, request, origin) !== undefined).toBe(warns);
+  expect(registrationWarning({ context: { scope: 'copy' } } as Instance, request, origin) !== undefined).toBe(warns);
 });
 
 test('the plan names subscriptions and slots, and warns about both if the primary cannot be asked', () => {

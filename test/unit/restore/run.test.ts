@@ -9,7 +9,7 @@ import { keysFor } from '../../../src/core/layout/keys.ts';
 import type { ClusterView } from '../../../src/core/model/cluster.ts';
 import type { OperationKind } from '../../../src/core/operations/kinds.ts';
 import { ClusterStop } from '../../../src/features/host/cluster-stop.ts';
-import type { Host } from '../../../src/features/copies/host.ts';
+import type { Instance } from '../../../src/features/copies/instance.ts';
 import { type Journal, readRecord, writeRecord } from '../../../src/features/restore/records.ts';
 import type { IncomingCopy } from '../../../src/features/restore/run/incoming-copy.ts';
 import {
@@ -103,7 +103,7 @@ class Rig {
     );
   }
 
-  async operate(act: (host: Host, operation: RunningOperation) => Promise<unknown>): Promise<unknown> {
+  async operate(act: (host: Instance, operation: RunningOperation) => Promise<unknown>): Promise<unknown> {
     this.process = new AbortController();
     const work = async (operation: RunningOperation): Promise<unknown> => {
       const host = this.#host(operation.signal);
@@ -157,7 +157,7 @@ class Rig {
     return Promise.resolve({ view: this.view() });
   }
 
-  #host(signal: AbortSignal): Host {
+  #host(signal: AbortSignal): Instance {
     const context = {
       name: 'pg1',
       dir: this.dir,
@@ -174,10 +174,10 @@ class Rig {
       dataDir: `${this.dir}/data`,
       binaries: {},
       signal,
-    } as unknown as Host;
+    } as unknown as Instance;
   }
 
-  #copy({ signal }: Host): IncomingCopy {
+  #copy({ signal }: Instance): IncomingCopy {
     const reach = (step: (typeof STEPS)[number]) => this.#reach(step).then(() => signal.throwIfAborted());
     const promote = async (above: number): Promise<void> => {
       await reach('promote');
@@ -309,8 +309,8 @@ describe.each<[string, (text: string) => string]>([
     (text) => JSON.stringify({ ...JSON.parse(text), exchange: { moves: [{}], done: 0 } }),
   ],
 ])('a journal that %s', (_, damage) => {
-  const abort = (host: Host, operation: RunningOperation) => undoRestore(host, 'abort', operation);
-  const start = (host: Host, operation: RunningOperation) =>
+  const abort = (host: Instance, operation: RunningOperation) => undoRestore(host, 'abort', operation);
+  const start = (host: Instance, operation: RunningOperation) =>
     startRestore(host, { target: { kind: 'latest', value: '' } }, operation);
 
   /** Returns a check that the file is still as it was. */

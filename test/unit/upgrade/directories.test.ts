@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { removeOld, revertToOld, switchToNew } from '../../../src/features/upgrade/data/directories.ts';
-import type { Journal, Site } from '../../../src/features/upgrade/journal.ts';
+import type { Journal, UpgradingMember } from '../../../src/features/upgrade/journal.ts';
 
 const RENAMES = [
   ['data', 'data.before-18'],
@@ -40,7 +40,7 @@ function crashedAfter(renames: number) {
     symlinkSync(at(`wal${suffix}`), at(`data${suffix}/pg_wal`));
   }
   for (const [from, to] of RENAMES.slice(0, renames)) renameSync(at(from), at(to));
-  const site = { dataDir: at('data'), member: {} } as Site;
+  const local = { dataDir: at('data'), member: {} } as UpgradingMember;
   const journal = {
     stage: 'linked',
     from: { major: 15 },
@@ -53,28 +53,28 @@ function crashedAfter(renames: number) {
     for (const path of ['data/global/pg_control', 'data/pg_wal/segment'])
       expect(readFileSync(at(path), 'utf8')).toBe(version);
   };
-  return { site, journal, at, expectOnly };
+  return { local, journal, at, expectOnly };
 }
 
 test.each([0, 1, 2, 3, 4])('the switch continues after %i renames, and disables the old directory', async (renames) => {
-  const { site, journal, at, expectOnly } = crashedAfter(renames);
-  await switchToNew(site, journal);
-  await switchToNew(site, journal);
+  const { local, journal, at, expectOnly } = crashedAfter(renames);
+  await switchToNew(local, journal);
+  await switchToNew(local, journal);
   expect(readdirSync(at('data.before-18/global'))).toEqual(['pg_control.old']);
-  await removeOld(site, journal);
+  await removeOld(local, journal);
   expectOnly('18');
 });
 
 test.each([0, 1, 2])('the rollback works after %i renames', async (renames) => {
-  const { site, journal, expectOnly } = crashedAfter(renames);
-  await revertToOld(site, journal);
-  await revertToOld(site, journal);
+  const { local, journal, expectOnly } = crashedAfter(renames);
+  await revertToOld(local, journal);
+  await revertToOld(local, journal);
   expectOnly('15');
 });
 
 test('removing the old files spares the tablespaces of a member that is on the old version again', async () => {
-  const { site, journal, expectOnly } = crashedAfter(0);
-  await revertToOld(site, journal);
-  await removeOld(site, journal);
+  const { local, journal, expectOnly } = crashedAfter(0);
+  await revertToOld(local, journal);
+  await removeOld(local, journal);
   expectOnly('15');
 });

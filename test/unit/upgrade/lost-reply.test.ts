@@ -7,7 +7,7 @@ import { keysFor } from '../../../src/core/layout/keys.ts';
 import { encodeRestore } from '../../../src/core/layout/restore-key.ts';
 import { commitVersion } from '../../../src/core/stop/upgrade-writes.ts';
 import { ClusterStop, type StopParts } from '../../../src/features/host/cluster-stop.ts';
-import { type Site, writeJournal } from '../../../src/features/upgrade/journal.ts';
+import { type UpgradingMember, writeJournal } from '../../../src/features/upgrade/journal.ts';
 import { Participant } from '../../../src/features/upgrade/participant.ts';
 import type { Txn } from '../../../src/ports/store.ts';
 import { PROCESS_CLOCK } from '../../../src/system/process-clock.ts';
@@ -49,12 +49,12 @@ test.each([
     dcs: { read: () => Promise.resolve({ view: view() }) },
     log: { log: () => undefined },
   };
-  const site = { dataDir: `${dir}/data`, member: {}, context } as unknown as Site;
+  const local = { dataDir: `${dir}/data`, member: {}, context } as unknown as UpgradingMember;
   const [from, to] = [versionOf(15), versionOf(18)];
-  await writeJournal(site, { id: 'u1', role: 'primary', stage: 'linked', from, to, tablespaces: [] });
+  await writeJournal(local, { id: 'u1', role: 'primary', stage: 'linked', from, to, tablespaces: [] });
 
   if (arrival === 0) await store.txn(commit.txn);
-  const participant = new Participant(site);
+  const participant = new Participant(local);
   await participant.abort('u1', undefined);
   await participant.settle();
   expect(writes).toBeGreaterThanOrEqual(arrival);

@@ -2,7 +2,7 @@ import { linkSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, st
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { Site } from '../../../src/features/upgrade/journal.ts';
+import type { UpgradingMember } from '../../../src/features/upgrade/journal.ts';
 import { seal, unseal } from '../../../src/features/upgrade/transfer/channel.ts';
 import { linkEarly, targetOf } from '../../../src/features/upgrade/transfer/links.ts';
 import { CHUNK_BYTES, chunksOf, type Manifest, MANIFEST } from '../../../src/features/upgrade/transfer/manifest.ts';
@@ -40,21 +40,21 @@ describe.each([{ isEarly: true }, { isEarly: false }])('a transfer with %j', ({ 
     await sender.offer({ dir: create(root, 'old', old), major: 15 }, { dir: create(root, 'new', next), major: 18 }, [
       'feed',
     ]);
-    const site = {
+    const local = {
       dataDir: create(root, 'own', own),
       member: {},
       context: { clock: realClock },
       signal: new AbortController().signal,
-    } as Site;
-    const before = contentsOf(site.dataDir);
-    const target = await targetOf(site, 18);
-    const early = isEarly ? await linkEarly(site, 18) : undefined;
+    } as UpgradingMember;
+    const before = contentsOf(local.dataDir);
+    const target = await targetOf(local, 18);
+    const early = isEarly ? await linkEarly(local, 18) : undefined;
     const fetch = async (name: string): Promise<Buffer> => {
       expect(name).toMatch(PART_NAME);
       return unseal(key, name, await sender.part(name));
     };
-    await receive(site, 18, fetch, early);
-    expect(contentsOf(site.dataDir)).toEqual(before);
+    await receive(local, 18, fetch, early);
+    expect(contentsOf(local.dataDir)).toEqual(before);
     return contentsOf(target.newDir);
   }
 

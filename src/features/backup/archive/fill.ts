@@ -14,7 +14,7 @@ import { readAt } from '../../../system/read-range.ts';
 import { featureProblem } from '../../host/problem-of.ts';
 import { BACKUP_API } from '../api.ts';
 import type { ServerFacts } from '../member/server-facts.ts';
-import type { Setup } from '../member/setup.ts';
+import type { RepositorySetup } from '../member/repository-setup.ts';
 import { IMPATIENT } from '../../repository/pgbackrest/catalog.ts';
 import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { putRecord, RECORD_VERSION, recordAt } from '../records.ts';
@@ -60,7 +60,7 @@ export type Lacking = Map<string, ReadonlySet<string>>;
 
 /** Tries this member first, and then each replica. */
 export async function fill(
-  setup: Setup,
+  setup: RepositorySetup,
   facts: ServerFacts,
   missing: readonly string[],
   lacking: Lacking,
@@ -86,7 +86,7 @@ export async function fill(
   return { filled: [...filled].toSorted(), unanswered: rest().length === 0 ? [] : unanswered };
 }
 
-function runningReplicas({ context, name: repo }: Setup): readonly Member[] {
+function runningReplicas({ context, name: repo }: RepositorySetup): readonly Member[] {
   // A member's own file may lack the second repository.
   const knowsRepository = (name: string): boolean =>
     repo === 'first' || recordAt(context.keys, `members/${name}`) !== undefined;
@@ -99,7 +99,7 @@ function runningReplicas({ context, name: repo }: Setup): readonly Member[] {
   );
 }
 
-async function ask(setup: Setup, member: Member, files: readonly string[]): Promise<readonly string[]> {
+async function ask(setup: RepositorySetup, member: Member, files: readonly string[]): Promise<readonly string[]> {
   const { context } = setup;
   const call = { ...BACKUP_API.replicaArchive, body: { files, repo: setup.name }, budgetMs: ANSWER_MS };
   try {
@@ -113,7 +113,11 @@ async function ask(setup: Setup, member: Member, files: readonly string[]): Prom
 }
 
 /** restapi.allowlist need not include the members, and their REST passwords may differ. */
-async function askThroughEtcd(setup: Setup, member: string, files: readonly string[]): Promise<readonly string[]> {
+async function askThroughEtcd(
+  setup: RepositorySetup,
+  member: string,
+  files: readonly string[],
+): Promise<readonly string[]> {
   const [{ keys }, key] = [setup.context, `wanted/${member}` as const];
   await putRecord(keys, key, { files });
   await poll(() => recordAt(keys, key)?.files === undefined || undefined, POLL_MS, setup.deadline(ANSWER_MS));
@@ -125,7 +129,7 @@ async function askThroughEtcd(setup: Setup, member: string, files: readonly stri
 
 /** The replica's side of `askThroughEtcd`. */
 export async function answerWanted(
-  { context }: Setup,
+  { context }: RepositorySetup,
   supply: (files: readonly string[]) => Promise<readonly string[]>,
 ): Promise<void> {
   const key = `wanted/${context.name}` as const;
@@ -140,7 +144,7 @@ export async function answerWanted(
 
 /** Archives those of the files that this member has in full, and returns their names. After `enough`, it starts no further file. */
 export async function pushHeldFiles(
-  setup: Setup,
+  setup: RepositorySetup,
   facts: ServerFacts,
   names: readonly string[],
   enough?: Deadline,

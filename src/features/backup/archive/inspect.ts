@@ -9,7 +9,7 @@ import type { Problem } from '../../../errors/problem.ts';
 import { historyFromText, readHistory } from '../../../postgres/access/formats/history-file.ts';
 import { pause } from '../../../system/deadline.ts';
 import type { ServerFacts } from '../member/server-facts.ts';
-import type { Setup } from '../member/setup.ts';
+import type { RepositorySetup } from '../member/repository-setup.ts';
 import { IMPATIENT, readContents, readInfo, READING_MS } from '../../repository/pgbackrest/catalog.ts';
 import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { changeState, damagedIn, recordAt } from '../records.ts';
@@ -62,7 +62,7 @@ const READ_MS = 120_000;
 /** After a switchover, the old primary still archives its last segments. Two members must not write one file at the same time. */
 const OLD_PRIMARY_MS = 5_000;
 
-export async function inspect(setup: Setup, options: InspectOptions): Promise<Inspection> {
+export async function inspect(setup: RepositorySetup, options: InspectOptions): Promise<Inspection> {
   const { facts, archivedLsn } = options;
   const { kept: known = [] } = setup.state;
   const waitingFromLsn = archivedLsn ?? announcedLsn(setup);
@@ -83,13 +83,13 @@ export async function inspect(setup: Setup, options: InspectOptions): Promise<In
 }
 
 /** How far the primary says that it has archived. Without a leader, no segment is on its way. */
-function announcedLsn({ context }: Setup): Lsn | undefined {
+function announcedLsn({ context }: RepositorySetup): Lsn | undefined {
   if (context.cluster().view?.leader === undefined) return undefined;
   return lsnFromText(recordAt(context.keys, 'archive')?.archived_lsn ?? '');
 }
 
 /** `known` is the list from before the repository was read. Only the leader stores the new one. */
-async function noteKept(setup: Setup, known: Roster, catalog: Catalog): Promise<Roster> {
+async function noteKept(setup: RepositorySetup, known: Roster, catalog: Catalog): Promise<Roster> {
   const { context, member, id, state } = setup;
   const { view, isCurrent } = context.cluster();
   // The source of a standby cluster may release and expire backups at any time.
@@ -102,7 +102,7 @@ async function noteKept(setup: Setup, known: Roster, catalog: Catalog): Promise<
 
 /** Reads the backups without listing the archive. A backup lacks WAL if `last` has found that. */
 export async function readBackups(
-  setup: Setup,
+  setup: RepositorySetup,
   facts: ServerFacts,
   last: Inspection | undefined,
 ): Promise<readonly BackupEntry[]> {
@@ -114,7 +114,7 @@ export async function readBackups(
 }
 
 /** Reads the backups before the archive, so that the index has the WAL of every backup. */
-async function read(setup: Setup, { facts, scan, catchesUp }: InspectOptions): Promise<Catalog> {
+async function read(setup: RepositorySetup, { facts, scan, catchesUp }: InspectOptions): Promise<Catalog> {
   return scan.scan(await readOwnContents(setup, facts), {
     deadline: setup.deadline(READING_MS),
     timeline: facts?.timeline,
@@ -126,7 +126,7 @@ async function read(setup: Setup, { facts, scan, catchesUp }: InspectOptions): P
   });
 }
 
-async function readOwnContents(setup: Setup, facts: ServerFacts | undefined): Promise<Contents> {
+async function readOwnContents(setup: RepositorySetup, facts: ServerFacts | undefined): Promise<Contents> {
   const repository = await setup.repository();
   const contents = await readContents(repository, setup.deadline(READING_MS));
   if (facts !== undefined && contents.systemId !== facts.systemId) {
@@ -138,14 +138,17 @@ async function readOwnContents(setup: Setup, facts: ServerFacts | undefined): Pr
   return contents;
 }
 
-async function localHistory(setup: Setup, facts: ServerFacts | undefined): Promise<Catalog['history'] | undefined> {
+async function localHistory(
+  setup: RepositorySetup,
+  facts: ServerFacts | undefined,
+): Promise<Catalog['history'] | undefined> {
   const history = facts?.timeline === undefined ? undefined : await readHistory(setup.member.dataDir, facts.timeline);
   return history === undefined ? undefined : historyFromText(history);
 }
 
 type PrimaryOptions = InspectOptions & { readonly facts: ServerFacts; readonly archivedLsn: Lsn };
 
-async function readAndRepair(setup: Setup, options: PrimaryOptions): Promise<Reading> {
+async function readAndRepair(setup: RepositorySetup, options: PrimaryOptions): Promise<Reading> {
   const { facts, archivedLsn, promotedAtMs, startsOver } = options;
   const { context, state } = setup;
   let catalog = await read(setup, options).catch(async (error: unknown) => {
@@ -167,7 +170,7 @@ async function readAndRepair(setup: Setup, options: PrimaryOptions): Promise<Rea
   return fillGaps(setup, catalog, options);
 }
 
-async function fillGaps(setup: Setup, before: Catalog, options: PrimaryOptions): Promise<Reading> {
+async function fillGaps(setup: RepositorySetup, before: Catalog, options: PrimaryOptions): Promise<Reading> {
   const { facts, archivedLsn, lacking, scan } = options;
   const missing = missingFiles(before, facts.segmentBytes, archivedLsn);
   if (missing.length === 0) return { catalog: before };
@@ -193,7 +196,7 @@ async function fillGaps(setup: Setup, before: Catalog, options: PrimaryOptions):
   return { catalog, awaited: { fromLsn: path.startOf(path.numberOf(first)), problems } };
 }
 
-async function writeStanza(setup: Setup, command: 'stanza-create' | 'stanza-upgrade'): Promise<void> {
+async function writeStanza(setup: RepositorySetup, command: 'stanza-create' | 'stanza-upgrade'): Promise<void> {
   const repository = await setup.repository();
   const env = await setup.loginEnvironment();
   await runPgBackRest(repository, {
@@ -205,7 +208,7 @@ async function writeStanza(setup: Setup, command: 'stanza-create' | 'stanza-upgr
   });
 }
 
-async function createStanza(setup: Setup): Promise<void> {
+async function createStanza(setup: RepositorySetup): Promise<void> {
   const repository = await setup.repository();
   await writeStanza(setup, 'stanza-create');
   const text = `created pgBackRest stanza ${repository.stanza} in ${repository.location}`;
@@ -213,7 +216,7 @@ async function createStanza(setup: Setup): Promise<void> {
 }
 
 /** The cluster's own stanza has a former system identifier after a major upgrade, or a restore from another cluster's backup. */
-async function upgradeRestoredStanza(setup: Setup, error: unknown): Promise<boolean> {
+async function upgradeRestoredStanza(setup: RepositorySetup, error: unknown): Promise<boolean> {
   const { view } = setup.context.cluster();
   const former = formerSystemIds(view && lastRestore(view));
   const isMismatch = error instanceof KornakError && error.problem.code === BACKUP_ERRORS.otherCluster.code;

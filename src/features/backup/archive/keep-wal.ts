@@ -8,7 +8,7 @@ import { pause } from '../../../system/deadline.ts';
 import { volumeOf } from '../../../system/disk-space.ts';
 import { canWaitForTemporaryFiles } from '../../disk/wal-backlog.ts';
 import type { Query } from '../../feature.ts';
-import type { Setup } from '../member/setup.ts';
+import type { RepositorySetup } from '../member/repository-setup.ts';
 import { recordAt } from '../records.ts';
 import { isSuspended } from './suspension.ts';
 
@@ -20,7 +20,7 @@ export interface KeptWal {
   readonly freeBytes: number;
 }
 
-type Setups = readonly [Setup, Setup];
+type Setups = readonly [RepositorySetup, RepositorySetup];
 
 /** Near the longest timer that Node.js and statement_timeout allow. */
 const SESSION_MS = 2_000_000_000;

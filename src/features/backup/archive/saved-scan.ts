@@ -12,7 +12,7 @@ import { timelineOf } from '../../repository/archive-index.ts';
 import { ArchiveScanner, type ScanOptions } from '../../repository/archive-scanner.ts';
 import type { Catalog, Contents } from '../../repository/coverage.ts';
 import { archiveOf } from '../../repository/pgbackrest/archive.ts';
-import type { Setup } from '../member/setup.ts';
+import type { RepositorySetup } from '../member/repository-setup.ts';
 
 const STRETCH = z.tuple([z.int(), z.int(), z.number(), z.number()]);
 const SAVED = z.object({ archive: z.string(), complete: z.array(z.tuple([z.string(), z.array(STRETCH)])) });
@@ -20,12 +20,12 @@ const FILE = storedFile({ version: 1, schema: SAVED, ifUnreadable: 'ignore' });
 const SAVE_EVERY_MS = 300_000;
 
 export class SavedScan {
-  readonly #setup: Setup;
+  readonly #setup: RepositorySetup;
   readonly #path: string;
   #current: { readonly archive: string; readonly scanner: ArchiveScanner } | undefined;
   #savedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(setup: Setup) {
+  constructor(setup: RepositorySetup) {
     this.#setup = setup;
     this.#path = join(setup.context.dir, 'archive-index.json');
   }

@@ -8,7 +8,7 @@ import type { Problem } from '../../../errors/problem.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { exists, readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
 import { SUSPENDED, SUSPENSION_DUE } from '../member/pair-scripts.ts';
-import type { Setup } from '../member/setup.ts';
+import type { RepositorySetup } from '../member/repository-setup.ts';
 import { IMPATIENT, readInfo } from '../../repository/pgbackrest/catalog.ts';
 import type { Repository } from '../../repository/pgbackrest/repository.ts';
 import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
@@ -17,33 +17,33 @@ import { changeState } from '../records.ts';
 const WRITE_TEST = 'kornak-write-test';
 const CHANGE_MS = 60_000;
 
-export function suspensionProblem({ state: { suspension }, context, isPaired }: Setup): Problem | undefined {
+export function suspensionProblem({ state: { suspension }, context, isPaired }: RepositorySetup): Problem | undefined {
   if (!isPaired || suspension === undefined || suspension.resumed_at !== undefined) return undefined;
   const { since, first_missing: file } = suspension;
   return BACKUP_ERRORS.suspended({ repository: locationOf(context.settings()), since, file });
 }
 
-export function isSuspended(setup: Setup): boolean {
+export function isSuspended(setup: RepositorySetup): boolean {
   return suspensionProblem(setup) !== undefined;
 }
 
 /** It receives WAL again, and has had no full backup since. */
-export function needsFullBackup(setup: Setup): boolean {
+export function needsFullBackup(setup: RepositorySetup): boolean {
   return setup.state.suspension !== undefined && !isSuspended(setup);
 }
 
-async function inTurn(setup: Setup, change: () => Promise<void>): Promise<void> {
+async function inTurn(setup: RepositorySetup, change: () => Promise<void>): Promise<void> {
   if ((await setup.suspensionChanges.run(change, setup.deadline(CHANGE_MS))) !== undefined) return;
   const detail = `the suspension files in ${setup.context.dir} could not be updated in time`;
   throw new KornakError(BACKUP_ERRORS.notReady({ member: setup.context.name, detail }));
 }
 
 /** The primary copies the file to etcd, and the replicas copy it back, so that a suspension outlasts a failover. */
-export function shareSuspension(setup: Setup, isInRecovery: boolean): Promise<void> {
+export function shareSuspension(setup: RepositorySetup, isInRecovery: boolean): Promise<void> {
   return inTurn(setup, () => share(setup, isInRecovery));
 }
 
-async function share(setup: Setup, isInRecovery: boolean): Promise<void> {
+async function share(setup: RepositorySetup, isInRecovery: boolean): Promise<void> {
   const { context } = setup;
   const path = join(context.dir, SUSPENDED);
   if (!context.cluster().isCurrent) return;
@@ -58,7 +58,7 @@ async function share(setup: Setup, isInRecovery: boolean): Promise<void> {
   else await recordSuspension(setup, path);
 }
 
-async function recordSuspension(setup: Setup, path: string): Promise<void> {
+async function recordSuspension(setup: RepositorySetup, path: string): Promise<void> {
   const { context, id } = setup;
   const text = await readIfPresent(path);
   if (text === undefined || !setup.isPrimary) return;
@@ -84,11 +84,11 @@ export async function assertWritable(repository: Repository, deadline: Deadline)
   await runPgBackRest(repository, { command: 'repo-rm', args: [IMPATIENT, stored], deadline });
 }
 
-export function resumeArchiving(setup: Setup): Promise<void> {
+export function resumeArchiving(setup: RepositorySetup): Promise<void> {
   return inTurn(setup, () => resume(setup));
 }
 
-async function resume({ context, id, state: { suspension } }: Setup): Promise<void> {
+async function resume({ context, id, state: { suspension } }: RepositorySetup): Promise<void> {
   if (suspension === undefined) return;
   for (const name of [SUSPENSION_DUE, SUSPENDED]) await removeFile(join(context.dir, name));
   await changeState(context.keys, id, { suspension: { ...suspension, resumed_at: new Date().toISOString() } });

@@ -5,7 +5,7 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { pause, poll } from '../../../system/deadline.ts';
 import { isDefined } from '../../../system/is-defined.ts';
-import type { Setup } from '../member/setup.ts';
+import type { RepositorySetup } from '../member/repository-setup.ts';
 import type { Service, Services } from '../operations/start.ts';
 import { timelineOf } from '../../repository/archive-index.ts';
 import { archiveOf } from '../../repository/pgbackrest/archive.ts';
@@ -19,7 +19,7 @@ const PROMOTION_MS = 10_000;
 const POLL_MS = 250;
 const REVIEW_MS = 60_000;
 
-function isStandbyCluster({ context }: Setup): boolean {
+function isStandbyCluster({ context }: RepositorySetup): boolean {
   return context.cluster().view?.config.value?.standbyCluster !== undefined;
 }
 
@@ -60,7 +60,7 @@ async function reviewPromoted({ setup, watcher }: Service): Promise<void> {
 }
 
 /** 0 if there is no stanza. Throws KornakError if one has disappeared, because its repository is probably not mounted. */
-async function newestTimeline(setup: Setup): Promise<number> {
+async function newestTimeline(setup: RepositorySetup): Promise<number> {
   try {
     const repository = await setup.repository();
     const deadline = setup.deadline(READ_MS);

@@ -16,7 +16,7 @@ import {
   readServerFacts,
   type ServerFacts,
 } from '../member/server-facts.ts';
-import type { Setup } from '../member/setup.ts';
+import type { RepositorySetup } from '../member/repository-setup.ts';
 import { stanzaOf } from '../../repository/pgbackrest/config.ts';
 import { problemFromOutput } from '../../repository/pgbackrest/failure.ts';
 import { ListingFailure } from '../../repository/pgbackrest/archive.ts';
@@ -45,7 +45,7 @@ function pauseAfter({ awaited, archivedLsn }: Inspection, tookMs: number, primar
 }
 
 export class Watcher {
-  readonly #setup: Setup;
+  readonly #setup: RepositorySetup;
   facts: ServerFacts | undefined;
   /** Only on a primary that archives into the repository. */
   progress: ArchiveProgress | undefined;
@@ -65,7 +65,7 @@ export class Watcher {
   readonly #scan: SavedScan;
   #isSupplying = false;
 
-  constructor(setup: Setup) {
+  constructor(setup: RepositorySetup) {
     this.#setup = setup;
     this.#scan = new SavedScan(setup);
   }

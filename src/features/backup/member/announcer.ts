@@ -10,7 +10,7 @@ import { isSuspended } from '../archive/suspension.ts';
 import type { Watcher } from '../archive/watcher.ts';
 import { putRecord, RECORD_VERSION, recordAt } from '../records.ts';
 import { hasOwnRestoreCommand } from './server-facts.ts';
-import type { BackupContext, Setup } from './setup.ts';
+import type { BackupContext, RepositorySetup } from './repository-setup.ts';
 
 const MEMBER_TTL_MS = 30_000;
 /** How long a member that has just started may take to announce itself. */
@@ -25,14 +25,14 @@ export function possibleLeaders(context: BackupContext): readonly string[] {
 }
 
 export class Announcer {
-  readonly #setup: Setup;
+  readonly #setup: RepositorySetup;
   readonly #watcher: Watcher;
   #announced: { readonly code: string | undefined; readonly key: HeldKey } | undefined;
   #silent: { readonly member: string | undefined; readonly sinceMs: number } | undefined;
   /** The code of the last event of each kind, which is not repeated. */
   readonly #reported = new Map<string, string | undefined>();
 
-  constructor(setup: Setup, watcher: Watcher) {
+  constructor(setup: RepositorySetup, watcher: Watcher) {
     this.#setup = setup;
     this.#watcher = watcher;
   }

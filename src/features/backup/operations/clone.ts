@@ -11,7 +11,7 @@ import { poll } from '../../../system/deadline.ts';
 import { exists, readIfPresent, removeFile } from '../../../system/write-file.ts';
 import { featureProblem } from '../../host/problem-of.ts';
 import { CLONED, type CloneSource, cloneScript, RESTORED } from '../member/scripts.ts';
-import type { BackupContext, Setup } from '../member/setup.ts';
+import type { BackupContext, RepositorySetup } from '../member/repository-setup.ts';
 import { recordAt } from '../records.ts';
 
 /** The agent waits 20 s for the script. */
@@ -21,7 +21,7 @@ const POLL_MS = 250;
 const STOPPED_MS = 60_000;
 
 /** If the agent is asking for a clone, answers it, and returns once the repository is no longer read. */
-export async function serveClone(first: Setup, second: Setup): Promise<void> {
+export async function serveClone(first: RepositorySetup, second: RepositorySetup): Promise<void> {
   const { context } = first;
   if (!context.settings().clonesReplicas || !context.cluster().isCurrent) return;
   const pid = await cloningProcess(context);
@@ -60,7 +60,7 @@ async function cloningProcess({ dir }: BackupContext): Promise<number | undefine
   return words?.split('\0').some((word) => normalize(word) === script) === true ? pid : undefined;
 }
 
-async function follow(setup: Setup, operation: RunningOperation, pid: number): Promise<void> {
+async function follow(setup: RepositorySetup, operation: RunningOperation, pid: number): Promise<void> {
   const { context, member } = setup;
   const deadline = setup.deadline(context.settings().timeoutMs ?? TIMEOUT_MS_MAX, operation.signal);
   const until = async (phase: string, hasEnded: () => Promise<boolean>): Promise<void> => {
@@ -89,7 +89,7 @@ function isArchiveOutdated(context: BackupContext): boolean {
   return (context.keys.get('archive')?.revision ?? 0) < view.initialize.revision;
 }
 
-function cloneSource({ context, member, problem }: Setup): CloneSource {
+function cloneSource({ context, member, problem }: RepositorySetup): CloneSource {
   const { postgresql } = member.config();
   const { view } = context.cluster();
   const archive = isArchiveOutdated(context) ? undefined : recordAt(context.keys, 'archive');

@@ -7,7 +7,7 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { isOver, pause } from '../../../system/deadline.ts';
 import { logFailure } from '../../host/problem-of.ts';
-import type { Setup } from '../member/setup.ts';
+import type { RepositorySetup } from '../member/repository-setup.ts';
 import { putRecord, recordAt } from '../records.ts';
 import { bestReplica } from './choices.ts';
 import type { Operation } from './start.ts';
@@ -70,7 +70,7 @@ export async function runOnReplica<Result>(
 }
 
 /** Stops the part that a replica still runs for a feature host that has died. */
-export async function withdrawStaleDelegation({ context, isPrimary }: Setup): Promise<void> {
+export async function withdrawStaleDelegation({ context, isPrimary }: RepositorySetup): Promise<void> {
   const stored = context.keys.get('operation');
   if (stored === undefined || !isPrimary || !context.cluster().isCurrent) return;
   if (context.operations.task(String(stored.value['task']))?.state !== 'running')

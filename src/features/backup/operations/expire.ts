@@ -7,7 +7,7 @@ import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { logFailure, featureProblem } from '../../host/problem-of.ts';
-import type { BackupContext } from '../member/setup.ts';
+import type { BackupContext } from '../member/repository-setup.ts';
 import { ownDirectoriesOf } from '../../repository/coverage.ts';
 import { checkProgram, runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import { changeState, type RepositoryState } from '../records.ts';

@@ -24,11 +24,11 @@ import { prepareCopy, serverOn } from '../../restore/copy/prepare.ts';
 import { assertCanServe, openWithLibraries, promote } from '../../restore/copy/promote.ts';
 import { ServerExited } from '../../restore/copy/recover.ts';
 import { failureIn, showsDamage, wasStopped } from '../../restore/copy/recovery-log.ts';
-import { type Host, hostOf, postgresProgram } from '../../copies/host.ts';
+import { type Instance, localInstance, postgresProgram } from '../../copies/instance.ts';
 import type { CopyState } from '../../restore/records.ts';
 import { ownWalOf, segmentBytesOf, WalPath } from '../../repository/coverage.ts';
 import { freeBytes, RESERVE_BYTES } from '../../copies/disk-watch.ts';
-import type { Setup } from '../member/setup.ts';
+import type { RepositorySetup } from '../member/repository-setup.ts';
 import { runAttached, runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import type { DrillFacts } from '../../repository/status.ts';
 import type { Operation } from './start.ts';
@@ -51,12 +51,12 @@ const LABEL = 'drill';
 const REPLAYED = `SELECT pg_last_wal_replay_lsn()::text AS lsn, pg_last_xact_replay_timestamp() AS at,
   (SELECT setting FROM pg_settings WHERE name = 'wal_segment_size') AS segment_bytes`;
 
-function scratchDirOf({ context }: Setup): string {
+function scratchDirOf({ context }: RepositorySetup): string {
   const name = `kornak-drill-${encodeURIComponent(context.scope)}-${encodeURIComponent(context.name)}`;
   return join(context.settings().drill.directory ?? context.dir, name);
 }
 
-export async function removeScratch(setup: Setup): Promise<void> {
+export async function removeScratch(setup: RepositorySetup): Promise<void> {
   const dir = scratchDirOf(setup);
   await unlockTablespaces(parked(join(dir, 'data'), LABEL));
   await removeTree(dir);
@@ -65,11 +65,11 @@ export async function removeScratch(setup: Setup): Promise<void> {
 export async function runDrill(operation: Operation, plan: DrillPlan): Promise<DrillFacts> {
   const { setup, deadline } = operation;
   const late = new AbortController();
-  const host = await scratchHost(setup, plan, AbortSignal.any([deadline.signal, late.signal]));
-  const copy = new CopyServer(host, parked(host.dataDir, LABEL));
+  const local = await scratchInstance(setup, plan, AbortSignal.any([deadline.signal, late.signal]));
+  const copy = new CopyServer(local, parked(local.dataDir, LABEL));
   const cancelTimer = deadline.clock.after(remainingMs(deadline), () => late.abort());
   try {
-    return await (plan.to_end === true ? restoreToEnd : restoreAndCheck)(operation, host, plan);
+    return await (plan.to_end === true ? restoreToEnd : restoreAndCheck)(operation, local, plan);
   } catch (error) {
     if (late.signal.aborted || isOver(deadline))
       throw new KornakError(
@@ -86,39 +86,39 @@ export async function runDrill(operation: Operation, plan: DrillPlan): Promise<D
 }
 
 /** The member as if it had no data, and its data directory were in the scratch directory. The server's log outlasts the drill. */
-async function scratchHost(setup: Setup, plan: DrillPlan, signal: AbortSignal): Promise<Host> {
+async function scratchInstance(setup: RepositorySetup, plan: DrillPlan, signal: AbortSignal): Promise<Instance> {
   const [scratch, stateDir] = [scratchDirOf(setup), join(setup.context.dir, LABEL)];
-  const host = await hostOf({ ...setup.context, dir: stateDir }, signal);
+  const local = await localInstance({ ...setup.context, dir: stateDir }, signal);
   try {
     await removeScratch(setup);
-    for (const path of [stateDir, scratch]) await ensureDirectory(path, host.member.runAs);
+    for (const path of [stateDir, scratch]) await ensureDirectory(path, local.member.runAs);
   } catch (error) {
     throw new KornakError(BACKUP_ERRORS.scratchUnusable({ dir: scratch, detail: reasonOf(error) }));
   }
   const dir = realPath(scratch);
-  return { ...host, dataDir: join(dir, 'data'), drill: { dir, lastSegment: plan.last_segment } };
+  return { ...local, dataDir: join(dir, 'data'), drill: { dir, lastSegment: plan.last_segment } };
 }
 
-async function restoredCopy({ setup, task }: Operation, host: Host, wanted: RestoreRequest): Promise<CopyServer> {
+async function restoredCopy({ setup, task }: Operation, local: Instance, wanted: RestoreRequest): Promise<CopyServer> {
   const request = { ...wanted, repo: setup.name, inspect: true };
   let state: CopyState = { label: LABEL, request, tablespaces: [], missed: [] };
   const update = (change: Partial<CopyState>): Promise<void> => {
     state = { ...state, ...change };
     return Promise.resolve();
   };
-  return (await prepareCopy(host, { state: () => state, update, progress: task.progress })).server;
+  return (await prepareCopy(local, { state: () => state, update, progress: task.progress })).server;
 }
 
 /** Today's queries and collations say nothing about old data, so it only has to match its checksums and become consistent. */
-async function restoreToEnd(operation: Operation, host: Host, plan: DrillPlan): Promise<DrillFacts> {
+async function restoreToEnd(operation: Operation, local: Instance, plan: DrillPlan): Promise<DrillFacts> {
   const { clock } = operation.deadline;
   const startedAtMs = clock.bootMs();
-  const outcome = await restoredCopy(operation, host, { target: { kind: 'backup', value: plan.label } }).then(
+  const outcome = await restoredCopy(operation, local, { target: { kind: 'backup', value: plan.label } }).then(
     (server) => replayedUpTo(server, plan),
     async (error: unknown) => {
       // A drill looks for the programs only after it has extracted the files.
       if (!(error instanceof KornakError) || error.problem.code !== POSTGRES_ERRORS.programsMissing.code) throw error;
-      await readOwnWal(operation, plan.label, parked(host.dataDir, LABEL));
+      await readOwnWal(operation, plan.label, parked(local.dataDir, LABEL));
       return { replayed_lsn: '0/0', last_commit_at: null, not_started: withHint(error.problem) };
     },
   );
@@ -136,19 +136,19 @@ async function readOwnWal({ setup, deadline }: Operation, label: string, dataDir
   }
 }
 
-async function restoreAndCheck(operation: Operation, host: Host, plan: DrillPlan): Promise<DrillFacts> {
+async function restoreAndCheck(operation: Operation, local: Instance, plan: DrillPlan): Promise<DrillFacts> {
   const { setup, task, deadline } = operation;
   const startedAtMs = deadline.clock.bootMs();
   const target = { kind: 'latest', value: '' } as const;
-  const server = await restoredCopy(operation, host, { target, backup: plan.label, timeline: plan.timeline });
+  const server = await restoredCopy(operation, local, { target, backup: plan.label, timeline: plan.timeline });
   const replayed = await replayedUpTo(server, plan);
   await assertCanServe(server);
   await promote(server, plan.timeline);
   await openWithLibraries(server);
   const restoreMs = Math.round(deadline.clock.bootMs() - startedAtMs);
   const { amcheck, checks } = setup.context.settings().drill;
-  const isChecked = amcheck && host.binaries.majorVersion >= AMCHECK_SINCE;
-  if (isChecked) await runAmcheck(operation, postgresProgram(host, 'pg_amcheck'), server.place);
+  const isChecked = amcheck && local.binaries.majorVersion >= AMCHECK_SINCE;
+  if (isChecked) await runAmcheck(operation, postgresProgram(local, 'pg_amcheck'), server.place);
   task.progress({ phase: 'running queries' });
   for (const check of checks) await runCheck(server.place, check, deadline);
   return { restore_ms: restoreMs, ...replayed, amcheck: isChecked ? 'passed' : 'skipped', queries: checks.length };
@@ -159,7 +159,7 @@ async function drillProblem(copy: CopyServer, { label }: DrillPlan, error: Korna
   const { dir } = copy;
   const { code, message } = error.problem;
   if (error instanceof ServerExited) {
-    const server = await serverOn(copy.host, LABEL);
+    const server = await serverOn(copy.local, LABEL);
     const isConsistent = !(await exists(join(dir, 'backup_label'))) && !(await server.control()).isInBackup;
     return exitProblem(error.log, isConsistent) ?? error.problem;
   }

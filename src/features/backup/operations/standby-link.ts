@@ -10,7 +10,7 @@ import { bindBriefly, tryConnecting } from '../../../system/tcp-probe.ts';
 import { urlHost } from '../../../system/url-host.ts';
 import { writeFileIfChanged } from '../../../system/write-file.ts';
 import { BACKUP_API } from '../api.ts';
-import type { Setup } from '../member/setup.ts';
+import type { RepositorySetup } from '../member/repository-setup.ts';
 import { configFiles } from '../../repository/pgbackrest/repository.ts';
 import { runAttached, withoutOverrides } from '../../repository/pgbackrest/run.ts';
 import type { Operation } from './start.ts';
@@ -29,16 +29,16 @@ export interface PrimaryLink {
 const CLIENT = 'kornak-replica';
 const CONNECT_MS = 3_000;
 
-function fileOf({ context }: Setup, name: 'own.crt' | 'own.key' | 'peer.crt'): string {
+function fileOf({ context }: RepositorySetup, name: 'own.crt' | 'own.key' | 'peer.crt'): string {
   return join(context.dir, `tls-${name}`);
 }
 
-function put(setup: Setup, name: Parameters<typeof fileOf>[1], text: string): Promise<boolean> {
+function put(setup: RepositorySetup, name: Parameters<typeof fileOf>[1], text: string): Promise<boolean> {
   return writeFileIfChanged({ path: fileOf(setup, name), mode: 0o600, owner: setup.member.runAs }, text);
 }
 
 /** Creates this side's key, and returns its certificate. */
-export async function newIdentity(setup: Setup, commonName = CLIENT, host = CLIENT): Promise<string> {
+export async function newIdentity(setup: RepositorySetup, commonName = CLIENT, host = CLIENT): Promise<string> {
   const { selfSigned } = await import('./certificate.ts');
   const { certificate, key } = await selfSigned(commonName, host);
   await put(setup, 'own.key', key);
@@ -47,7 +47,7 @@ export async function newIdentity(setup: Setup, commonName = CLIENT, host = CLIE
 }
 
 /** The address at which replicas stream from the leader. */
-function leaderHost({ context }: Setup): string {
+function leaderHost({ context }: RepositorySetup): string {
   const { view } = context.cluster();
   const url = view?.members.find(({ name }) => name === view.leader?.name)?.data.connUrl ?? '';
   if (!URL.canParse(url))
@@ -94,7 +94,7 @@ export async function withServer<T>(
   }
 }
 
-function tlsFiles(setup: Setup): Readonly<Record<string, string>> {
+function tlsFiles(setup: RepositorySetup): Readonly<Record<string, string>> {
   return {
     'ca-file': fileOf(setup, 'peer.crt'),
     'cert-file': fileOf(setup, 'own.crt'),
@@ -107,7 +107,11 @@ function optionsOf(prefix: string, options: Readonly<Record<string, string | num
 }
 
 /** The options of a backup on this replica. Throws KornakError if it cannot connect, for which pgBackRest would wait for minutes. */
-export async function standbyOptions(setup: Setup, link: PrimaryLink, deadline: Deadline): Promise<readonly string[]> {
+export async function standbyOptions(
+  setup: RepositorySetup,
+  link: PrimaryLink,
+  deadline: Deadline,
+): Promise<readonly string[]> {
   const host = leaderHost(setup);
   const limit = atMost(deadline, CONNECT_MS);
   if ((await poll(() => isListening(host, link.server_port, limit), 50, limit)) === undefined) {

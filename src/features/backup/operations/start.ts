@@ -15,12 +15,12 @@ import { KornakError } from '../../../errors/kornak-error.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { type Deadline, pause, poll } from '../../../system/deadline.ts';
 import type { Watcher } from '../archive/watcher.ts';
-import type { BackupContext, Setup } from '../member/setup.ts';
+import type { BackupContext, RepositorySetup } from '../member/repository-setup.ts';
 import { recordAt } from '../records.ts';
 import { withSecondHint } from '../../repository/second-texts.ts';
 
 export interface Service {
-  readonly setup: Setup;
+  readonly setup: RepositorySetup;
   readonly watcher: Watcher;
 }
 
@@ -127,7 +127,7 @@ function isDelegated(context: BackupContext, parent: string): boolean {
 }
 
 /** Rejects a while after an operation was stopped because its repository hangs. A process that waits for a disk may never exit. */
-async function abandonment(setup: Setup, stop: AbortSignal): Promise<never> {
+async function abandonment(setup: RepositorySetup, stop: AbortSignal): Promise<never> {
   await once(stop, 'abort');
   const reason: unknown = stop.reason;
   if (!(reason instanceof KornakError) || reason.problem.code !== BACKUP_ERRORS.repositoryUnreachable.code)

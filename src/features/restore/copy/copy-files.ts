@@ -9,7 +9,7 @@ import { confNamesOf } from '../../../postgres/access/base/options.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure, runProgram } from '../../../system/run-program.ts';
 import { ensureDirectory, exists, replaceIfChanged, syncAll } from '../../../system/write-file.ts';
-import { BULK_MS, type Host, hasSucceeded, readAsPostgres, within } from '../../copies/host.ts';
+import { BULK_MS, type Instance, hasSucceeded, readAsPostgres, within } from '../../copies/instance.ts';
 import type { CatalogBackup, Tablespace } from '../plan/catalog.ts';
 import type { BackupSource } from '../source/source.ts';
 import { parked, parkedTablespace, walHomeOf } from '../../copies/places.ts';
@@ -29,21 +29,21 @@ export interface Extraction {
   readonly onProgress: (fraction: number) => void;
 }
 
-export async function extractCopy(host: Host, extraction: Extraction): Promise<void> {
+export async function extractCopy(local: Instance, extraction: Extraction): Promise<void> {
   const { source, backup, label, onProgress } = extraction;
-  const dataDir = parked(host.dataDir, label);
+  const dataDir = parked(local.dataDir, label);
   const tablespaces = extraction.tablespaces.map(({ oid, path }) => ({ oid, path: parkedTablespace(path, label) }));
-  for (const { path } of [{ path: dataDir }, ...tablespaces]) await ensureDirectory(path, host.member.runAs);
-  await withStallWatch(host.context.clock, dataDir, (stalled) =>
-    source.extract(backup, { dataDir, tablespaces, onProgress, signal: AbortSignal.any([host.signal, stalled]) }),
+  for (const { path } of [{ path: dataDir }, ...tablespaces]) await ensureDirectory(path, local.member.runAs);
+  await withStallWatch(local.context.clock, dataDir, (stalled) =>
+    source.extract(backup, { dataDir, tablespaces, onProgress, signal: AbortSignal.any([local.signal, stalled]) }),
   );
   await chmod(dataDir, 0o700);
   for (const name of NOT_WANTED) await rm(join(dataDir, name), { force: true });
-  await removeSettings(host, join(dataDir, AUTO_CONF), isRecoveryParameter);
-  const walHome = await walHomeOf(host.dataDir);
+  await removeSettings(local, join(dataDir, AUTO_CONF), isRecoveryParameter);
+  const walHome = await walHomeOf(local.dataDir);
   if (walHome === undefined) return;
   const [walDir, separate] = [join(dataDir, 'pg_wal'), parked(walHome, label)];
-  await copy(host, [walDir, separate]);
+  await copy(local, [walDir, separate]);
   await syncAll(separate);
   await rm(walDir, { recursive: true });
   await symlink(separate, walDir);
@@ -53,31 +53,31 @@ export async function extractCopy(host: Host, extraction: Extraction): Promise<v
  * A restore does not roll back configuration or certificates: the member keeps its own. If it has none, the backup's files
  * stay, but another cluster's lose the settings that would write to its archive.
  */
-export async function adoptConfiguration(host: Host, dir: string, isForeign: boolean): Promise<void> {
-  const { conf, base } = confNamesOf(host.member.config().postgresql);
+export async function adoptConfiguration(local: Instance, dir: string, isForeign: boolean): Promise<void> {
+  const { conf, base } = confNamesOf(local.member.config().postgresql);
   if (isForeign)
     for (const name of new Set([AUTO_CONF, 'postgresql.conf', conf, base]))
-      await removeSettings(host, join(dir, name), (setting) => SOURCE_ONLY.test(setting));
-  if (!(await exists(join(host.dataDir, AUTO_CONF)))) return;
-  const paths = [...(await ownFilesIn(host.dataDir)).kept, join(host.dataDir, AUTO_CONF)];
-  await copy(host, [...paths, dir]);
-  for (const path of paths) await syncAll(dir + path.slice(host.dataDir.length));
-  await removeSettings(host, join(dir, AUTO_CONF), isRecoveryParameter);
+      await removeSettings(local, join(dir, name), (setting) => SOURCE_ONLY.test(setting));
+  if (!(await exists(join(local.dataDir, AUTO_CONF)))) return;
+  const paths = [...(await ownFilesIn(local.dataDir)).kept, join(local.dataDir, AUTO_CONF)];
+  await copy(local, [...paths, dir]);
+  for (const path of paths) await syncAll(dir + path.slice(local.dataDir.length));
+  await removeSettings(local, join(dir, AUTO_CONF), isRecoveryParameter);
 }
 
-async function removeSettings(host: Host, path: string, isUnwanted: (name: string) => boolean): Promise<void> {
-  const text = await readAsPostgres(host, path);
+async function removeSettings(local: Instance, path: string, isUnwanted: (name: string) => boolean): Promise<void> {
+  const text = await readAsPostgres(local, path);
   if (text !== undefined)
     await replaceIfChanged(
-      { path, mode: 0o600, owner: host.member.runAs },
+      { path, mode: 0o600, owner: local.member.runAs },
       undefined,
       withoutSettings(text, isUnwanted),
     );
 }
 
 /** Preserves owners, modes and links. */
-async function copy(host: Host, paths: readonly string[]): Promise<void> {
+async function copy(local: Instance, paths: readonly string[]): Promise<void> {
   const args = ['--archive', '--remove-destination', '--', ...paths];
-  const result = await runProgram({ program: 'cp', args, runAs: undefined, deadline: within(host, BULK_MS) });
+  const result = await runProgram({ program: 'cp', args, runAs: undefined, deadline: within(local, BULK_MS) });
   if (!hasSucceeded(result)) throw new Refusal(POSTGRES_ERRORS.copyFailed({ detail: programFailure('cp', result) }));
 }

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import type { CopyServer } from '../../copies/copy-server.ts';
-import { postgresProgram, runAsPostgres } from '../../copies/host.ts';
+import { postgresProgram, runAsPostgres } from '../../copies/instance.ts';
 
 interface InvalidDatabase {
   readonly name: string;
@@ -47,8 +47,8 @@ async function latestCatalogRecords(server: CopyServer, filenode: string, replay
     `--end=${replayed}`,
     `--relation=${GLOBAL_TABLESPACE}/0/${filenode}`,
   ];
-  const program = postgresProgram(server.host, 'pg_waldump');
-  const result = await runAsPostgres(server.host, { program, args, env: { LC_ALL: 'C' } }, SEARCH.ms);
+  const program = postgresProgram(server.local, 'pg_waldump');
+  const result = await runAsPostgres(server.local, { program, args, env: { LC_ALL: 'C' } }, SEARCH.ms);
   return result.kind === 'exited' && result.code === 0 ? result.stdout : '';
 }
 

@@ -41,7 +41,7 @@ export async function recoverKeptData(
   if (undone !== undefined && (await isPromoted(server, undone.timeline))) return recover(server, own);
   const position = undone?.leader_position ?? undefined;
   if (position === undefined) return recover(server, { ...own, ...(await withoutPosition(server, undone)) });
-  const { name: member } = server.host.context;
+  const { name: member } = server.local.context;
   // No member has more than a leader that crashed, and its last position may lie inside an incomplete record.
   if (position.member === member && !position.is_final) return recover(server, own);
   const mustPass = lsn(endOfCommits(position, (await server.control()).layout.pageBytes) - 1n);
@@ -72,13 +72,13 @@ async function withoutPosition(server: CopyServer, undone: LastSwitch | undefine
   return { timeline, restoreCommand: await archiveCommand(server, undone) };
 }
 
-async function archiveCommand({ host, dir }: CopyServer, undone: LastSwitch | undefined): Promise<string> {
+async function archiveCommand({ local, dir }: CopyServer, undone: LastSwitch | undefined): Promise<string> {
   try {
-    return await ownRestoreCommand(host, dir);
+    return await ownRestoreCommand(local, dir);
   } catch (error) {
     if (!(error instanceof KornakError)) throw error;
     if (undone?.wal_archive !== undefined) return copyCommand(undone.wal_archive);
-    host.context.log.log('WARNING', `recovering the kept data without an archive: ${error.message}`);
+    local.context.log.log('WARNING', `recovering the kept data without an archive: ${error.message}`);
     return 'exit 1';
   }
 }

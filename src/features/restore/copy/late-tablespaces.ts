@@ -10,7 +10,7 @@ import { segmentName } from '../../../postgres/access/formats/wal-segments.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { shellTest } from '../../../system/run-program.ts';
 import { copyOwned, ensureDirectory, exists, syncDirectory, writeFileIfChanged } from '../../../system/write-file.ts';
-import { hasSucceeded, postgresProgram, runAsPostgres } from '../../copies/host.ts';
+import { hasSucceeded, postgresProgram, runAsPostgres } from '../../copies/instance.ts';
 import type { CopyServer, WalLayout } from '../../copies/copy-server.ts';
 import { linksIn } from '../../copies/places.ts';
 import type { TablespaceCreation } from './recovery-log.ts';
@@ -38,13 +38,13 @@ export class TablespaceAtRisk extends Refusal {
 }
 
 /** Call it before each start of recovery. Throws TablespaceAtRisk. */
-export async function lockTablespaces({ host, dir }: CopyServer): Promise<void> {
+export async function lockTablespaces({ local, dir }: CopyServer): Promise<void> {
   await setLinksMode(dir, 0o500);
   const known = new Set(['pg_wal', ...(await linksIn(dir)).map(({ name }) => name)]);
-  const newer = (await linksIn(host.member.dataDir)).find(({ name }) => !known.has(name));
+  const newer = (await linksIn(local.member.dataDir)).find(({ name }) => !known.has(name));
   if (newer === undefined) return;
-  const version = await runAsPostgres(host, { program: postgresProgram(host, 'postgres'), args: ['-V'] }, ASK_MS);
-  const isLocked = await runAsPostgres(host, shellTest('!', '-w', join(dir, 'pg_tblspc')), ASK_MS);
+  const version = await runAsPostgres(local, { program: postgresProgram(local, 'postgres'), args: ['-V'] }, ASK_MS);
+  const isLocked = await runAsPostgres(local, shellTest('!', '-w', join(dir, 'pg_tblspc')), ASK_MS);
   if (!hasSucceeded(isLocked) || !hasSucceeded(version) || DELETING_VERSIONS.test(version.stdout))
     throw new TablespaceAtRisk(newer.target);
 }
@@ -56,12 +56,12 @@ export function withMaskedSegments(command: string): string {
 
 /** Does what the record would have done, but in `place`. The server has exited at that record. */
 export async function createTablespace(server: CopyServer, creation: TablespaceCreation, place: string): Promise<void> {
-  const { dir, host } = server;
+  const { dir, local } = server;
   const { layout, catalogVersion } = await server.control();
-  const version = `PG_${host.binaries.majorVersion}_${catalogVersion}`;
+  const version = `PG_${local.binaries.majorVersion}_${catalogVersion}`;
   await removeIfJustCreated(server, join(creation.path, version));
   for (const path of [place, join(place, version)]) {
-    await ensureDirectory(path, host.member.runAs);
+    await ensureDirectory(path, local.member.runAs);
     await syncDirectory(dirname(path));
   }
   await setLinksMode(dir, 0o700);
@@ -74,8 +74,8 @@ export async function createTablespace(server: CopyServer, creation: TablespaceC
 }
 
 /** Before it fails, PostgreSQL creates this directory if it is missing. It would make the location look used. */
-async function removeIfJustCreated({ startedAtMs, host }: CopyServer, path: string): Promise<void> {
-  const isLive = (await linksIn(host.member.dataDir)).some(({ target }) => target === dirname(path));
+async function removeIfJustCreated({ startedAtMs, local }: CopyServer, path: string): Promise<void> {
+  const isLive = (await linksIn(local.member.dataDir)).some(({ target }) => target === dirname(path));
   if (isLive || !(await exists(path))) return;
   if ((await stat(path)).birthtimeMs >= startedAtMs && (await readdir(path)).length === 0) await rmdir(path);
 }
@@ -96,8 +96,8 @@ function masked(original: Buffer): Buffer {
   return bytes;
 }
 
-async function maskRecord({ dir, host }: CopyServer, position: Lsn, { segmentBytes }: WalLayout): Promise<boolean> {
-  const { runAs: owner } = host.member;
+async function maskRecord({ dir, local }: CopyServer, position: Lsn, { segmentBytes }: WalLayout): Promise<boolean> {
+  const { runAs: owner } = local.member;
   const offset = Number(position % segmentBytes);
   const [masks, partial] = [join(dir, MASKS), join(dir, MASKS, 'partial')];
   await ensureDirectory(masks, owner);

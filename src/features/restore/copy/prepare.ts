@@ -12,14 +12,14 @@ import { WalPath } from '../../repository/coverage.ts';
 import { withDiskWatch } from '../../../system/disk-watch.ts';
 import { RESERVE_BYTES } from '../../copies/disk-watch.ts';
 import { RESTORE_API } from '../api.ts';
-import { type Host, scratchDirOf } from '../../copies/host.ts';
+import { type Instance, scratchDirOf } from '../../copies/instance.ts';
 import type { Tablespace } from '../plan/catalog.ts';
 import { assertSameSystem, type Survey, survey } from '../plan/survey.ts';
 import type { CopyState, Extracted } from '../records.ts';
 import type { RestoreRequest } from '../request.ts';
 import { registeredWithSource } from '../source/registration.ts';
 import { withLocalFallback } from '../source/wal-directory.ts';
-import { assertVersion, hostForCopy } from '../versions.ts';
+import { assertVersion, instanceForCopy } from '../versions.ts';
 import { extractCopy } from './copy-files.ts';
 import { CopyServer } from '../../copies/copy-server.ts';
 import { recoverKeptData } from './kept-data.ts';
@@ -46,15 +46,15 @@ export interface Prepared {
 const ARCHIVE_MS = 30_000;
 const REPLAYING = 'replaying WAL';
 
-export function prepareCopy(host: Host, preparation: Preparation): Promise<Prepared> {
+export function prepareCopy(local: Instance, preparation: Preparation): Promise<Prepared> {
   const { state, progress } = preparation;
-  return registeredWithSource(host, state().request, progress, (reader) => extractAndRecover(reader, preparation));
+  return registeredWithSource(local, state().request, progress, (reader) => extractAndRecover(reader, preparation));
 }
 
-async function extractAndRecover(host: Host, preparation: Preparation): Promise<Prepared> {
+async function extractAndRecover(local: Instance, preparation: Preparation): Promise<Prepared> {
   const { state } = preparation;
   // The copy's WAL is beside the live server's, which may be on a disk of its own.
-  const homes = [host.dataDir, (await walHomeOf(host.dataDir)) ?? host.dataDir].map((home) => dirname(home));
+  const homes = [local.dataDir, (await walHomeOf(local.dataDir)) ?? local.dataDir].map((home) => dirname(home));
   // Until the check of space has passed, a full disk gets its error, which has the sizes.
   let isFilling = state().extracted !== undefined;
   const update: Preparation['update'] = (change) => {
@@ -63,30 +63,30 @@ async function extractAndRecover(host: Host, preparation: Preparation): Promise<
   };
   const dirs = (): readonly string[] => (isFilling ? [...new Set(homes), ...state().tablespaces] : []);
   // This may free a full disk, so it comes before the watch.
-  if (state().request !== undefined && state().extracted === undefined) await discardCopy(host, state());
-  const minProcesses = minProcessesOn(await machineFor(host, state().request));
+  if (state().request !== undefined && state().extracted === undefined) await discardCopy(local, state());
+  const minProcesses = minProcessesOn(await machineFor(local, state().request));
   return withDiskWatch({ dirs, problem: RESTORE_ERRORS.diskFilling, floorBytes: RESERVE_BYTES }, async (filling) => {
-    const watched = { ...host, minProcesses, signal: AbortSignal.any([host.signal, filling]) };
+    const watched = { ...local, minProcesses, signal: AbortSignal.any([local.signal, filling]) };
     const { request, undone } = state();
     if (request !== undefined) return recoverBackup(watched, request, { ...preparation, update });
     const server = await serverOn(watched, state().label);
     preparation.progress({ phase: REPLAYING });
-    return { server, stopped: await recoverKeptData(server, undone, tablespacePlacer(host, preparation)) };
+    return { server, stopped: await recoverKeptData(server, undone, tablespacePlacer(local, preparation)) };
   });
 }
 
 /** A server with the programs of the copy's version, so the copy must exist. */
-export async function serverOn(host: Host, label: string, port?: number): Promise<CopyServer> {
-  const dir = parked(host.dataDir, label);
-  return new CopyServer(await hostForCopy(host, dir), dir, port);
+export async function serverOn(local: Instance, label: string, port?: number): Promise<CopyServer> {
+  const dir = parked(local.dataDir, label);
+  return new CopyServer(await instanceForCopy(local, dir), dir, port);
 }
 
 /** Tries older backups while the target is not found. */
-async function recoverBackup(host: Host, request: RestoreRequest, preparation: Preparation): Promise<Prepared> {
+async function recoverBackup(local: Instance, request: RestoreRequest, preparation: Preparation): Promise<Prepared> {
   const { state, update, port } = preparation;
   for (;;) {
-    const extracted = state().extracted ?? (await extract(host, request, preparation));
-    const server = await serverOn(host, state().label, port);
+    const extracted = state().extracted ?? (await extract(local, request, preparation));
+    const server = await serverOn(local, state().label, port);
     try {
       const stopped = await recover(server, await recoveryOf(server, request, extracted, preparation));
       await assertNotDiscarded(server, extracted);
@@ -94,7 +94,7 @@ async function recoverBackup(host: Host, request: RestoreRequest, preparation: P
     } catch (error) {
       if (!(error instanceof TargetMissed) || !extracted.hasFallback) throw error;
       await update({ missed: [...state().missed, extracted.backup], extracted: undefined });
-      await discardCopy(host, state());
+      await discardCopy(local, state());
     }
   }
 }
@@ -105,55 +105,55 @@ async function assertNotDiscarded(server: CopyServer, { discarded }: Extracted):
   if (passed !== false) throw new Refusal(discarded.problem);
 }
 
-function homeOf(host: Host, { oid, path }: Tablespace): string {
-  const scratch = scratchDirOf(host);
+function homeOf(local: Instance, { oid, path }: Tablespace): string {
+  const scratch = scratchDirOf(local);
   return scratch === undefined ? path : join(scratch, `tablespace-${oid}`);
 }
 
 /** Records the place first, so that it is watched, and deleted with the copy. */
-function tablespacePlacer(host: Host, { state, update }: Preparation): Recovery['placeTablespace'] {
+function tablespacePlacer(local: Instance, { state, update }: Preparation): Recovery['placeTablespace'] {
   return async (tablespace) => {
-    const home = homeOf(host, tablespace);
+    const home = homeOf(local, tablespace);
     await update({ tablespaces: [...new Set([...state().tablespaces, home])] });
     return parkedTablespace(home, state().label);
   };
 }
 
 /** Stops whatever runs on the copy, and deletes it if it came from a backup. */
-export async function discardCopy(host: Host, { label, request, tablespaces }: CopyState): Promise<void> {
-  await new CopyServer(host, parked(host.dataDir, label)).kill();
-  await unlockTablespaces(parked(host.dataDir, label));
-  if (request !== undefined) await removeParked(host.dataDir, label, tablespaces);
+export async function discardCopy(local: Instance, { label, request, tablespaces }: CopyState): Promise<void> {
+  await new CopyServer(local, parked(local.dataDir, label)).kill();
+  await unlockTablespaces(parked(local.dataDir, label));
+  if (request !== undefined) await removeParked(local.dataDir, label, tablespaces);
 }
 
-async function extract(host: Host, request: RestoreRequest, preparation: Preparation): Promise<Extracted> {
+async function extract(local: Instance, request: RestoreRequest, preparation: Preparation): Promise<Extracted> {
   const { state, update, progress } = preparation;
   progress({ phase: 'reading the backups' });
-  const found = await survey(host, request, state().missed);
+  const found = await survey(local, request, state().missed);
   const { source, route } = found;
   for (const text of source.notes ?? [])
-    host.context.publish({ kind: 'restore.repository_skipped', level: 'WARNING', text });
-  if (found.spaceWarning !== undefined) host.context.log.log('WARNING', found.spaceWarning);
-  const primary = host.drill === undefined ? found.primary : undefined;
-  const tablespaces = found.tablespaces.map((tablespace) => ({ ...tablespace, path: homeOf(host, tablespace) }));
+    local.context.publish({ kind: 'restore.repository_skipped', level: 'WARNING', text });
+  if (found.spaceWarning !== undefined) local.context.log.log('WARNING', found.spaceWarning);
+  const primary = local.drill === undefined ? found.primary : undefined;
+  const tablespaces = found.tablespaces.map((tablespace) => ({ ...tablespace, path: homeOf(local, tablespace) }));
   await update({ tablespaces: tablespaces.map(({ path }) => path) });
   // If this fails, recovery may still find the WAL on this member, or not need it.
   const archiving =
     primary &&
-    callFeature(host.context, primary, { ...RESTORE_API.archiveWal, budgetMs: ARCHIVE_MS }).catch((error: unknown) =>
-      host.context.log.log('WARNING', `could not archive the current WAL: ${reasonOf(error)}`),
+    callFeature(local.context, primary, { ...RESTORE_API.archiveWal, budgetMs: ARCHIVE_MS }).catch((error: unknown) =>
+      local.context.log.log('WARNING', `could not archive the current WAL: ${reasonOf(error)}`),
     );
-  const phase = host.drill === undefined ? `restoring backup ${route.backup.label}` : 'restoring files';
+  const phase = local.drill === undefined ? `restoring backup ${route.backup.label}` : 'restoring files';
   progress({ phase });
   const { label } = state();
-  const meter = progressMeter(host.context.clock, phase, route.backup.bytes);
+  const meter = progressMeter(local.context.clock, phase, route.backup.bytes);
   const onProgress = (fraction: number): void => progress(meter(fraction));
-  await extractCopy(host, { source, backup: route.backup, tablespaces, label, onProgress });
+  await extractCopy(local, { source, backup: route.backup, tablespaces, label, onProgress });
   await archiving;
-  const majorVersion = (await directoryVersion(parked(host.dataDir, label))) ?? 0;
-  await assertVersion(host, found.view, { ...found.catalog, majorVersion }, request);
-  const server = await serverOn(host, label);
-  assertSameSystem(host, found, request, (await server.control()).control.systemId);
+  const majorVersion = (await directoryVersion(parked(local.dataDir, label))) ?? 0;
+  await assertVersion(local, found.view, { ...found.catalog, majorVersion }, request);
+  const server = await serverOn(local, label);
+  assertSameSystem(local, found, request, (await server.control()).control.systemId);
   const extracted = await extractedFrom(found, request, server.dir);
   await update({ extracted });
   return extracted;
@@ -187,7 +187,7 @@ async function extractedFrom(found: Survey, request: RestoreRequest, dir: string
 }
 
 async function recoveryOf(
-  { host, dir }: CopyServer,
+  { local, dir }: CopyServer,
   request: RestoreRequest,
   extracted: Extracted,
   preparation: Preparation,
@@ -200,15 +200,15 @@ async function recoveryOf(
   const [start = 0n, end] = [extracted.startLsn, extracted.endLsn].map(lsnFromText);
   const [first, count] = [path.numberAt(start), Math.max(1, path.numberAt(end ?? 0n) - path.numberAt(start))];
   const walBytes = count * extracted.segmentBytes;
-  const meter = progressMeter(host.context.clock, phase, walBytes);
+  const meter = progressMeter(local.context.clock, phase, walBytes);
   return {
-    tuning: await replayTuning(host, request, dir, (extracted.bytes ?? Infinity) + walBytes),
+    tuning: await replayTuning(local, request, dir, (extracted.bytes ?? Infinity) + walBytes),
     target: request.target,
     isExclusive: request.exclusive === true,
     timeline,
     // A drill would never catch up with a busy archive.
-    restoreCommand: host.drill ? `[ %f \\> ${host.drill.lastSegment} ] && exit 1; ${restoreCommand}` : restoreCommand,
-    placeTablespace: tablespacePlacer(host, preparation),
+    restoreCommand: local.drill ? `[ %f \\> ${local.drill.lastSegment} ] && exit 1; ${restoreCommand}` : restoreCommand,
+    placeTablespace: tablespacePlacer(local, preparation),
     mustPass: lsnFromText(extracted.mustPass),
     mustNotPass: hasGap ? end : undefined,
     onSegment: (name) => progress(meter(Math.min(1, Math.max(0, path.numberOf(name) - first) / count))),

@@ -9,7 +9,7 @@ import { putPlaceholders } from '../../../postgres/access/wal/placeholders.ts';
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { removeFile } from '../../../system/write-file.ts';
-import { configuredParameter, within } from '../../copies/host.ts';
+import { configuredParameter, within } from '../../copies/instance.ts';
 import type { CopyServer } from '../../copies/copy-server.ts';
 import { unlinkDroppedTablespaces, unlockTablespaces } from './late-tablespaces.ts';
 import { spoolIn } from '../../copies/places.ts';
@@ -25,27 +25,27 @@ const IN_USE = `SELECT (SELECT count(*) FROM pg_replication_origin_status) AS or
 
 /** Checks, while the cluster is still running, what would otherwise fail after the promotion or the exchange. */
 export async function assertCanServe(server: CopyServer): Promise<void> {
-  const { host } = server;
+  const { local } = server;
   if ((await server.sql('SHOW is_superuser'))['is_superuser'] !== 'on')
     throw server.failure('the configured superuser is not a superuser in the restored data');
   const used = await server.sql(IN_USE);
   for (const [setting, needed, byDefault] of [
-    [originLimitName(host), Number(used['origins']), 10],
+    [originLimitName(local), Number(used['origins']), 10],
     ['max_prepared_transactions', Number(used['prepared']), 0],
   ] as const) {
-    const limit = needed === 0 ? 0 : Number((await memberSetting(host, setting)) || byDefault);
+    const limit = needed === 0 ? 0 : Number((await memberSetting(local, setting)) || byDefault);
     // The member's files lag behind /config while its PostgreSQL is down.
-    if (needed > Math.max(limit, Number(configuredParameter(host, setting))))
-      throw new Refusal(RESTORE_ERRORS.limitTooLow({ setting, needed, limit, member: host.context.name }));
+    if (needed > Math.max(limit, Number(configuredParameter(local, setting))))
+      throw new Refusal(RESTORE_ERRORS.limitTooLow({ setting, needed, limit, member: local.context.name }));
   }
 }
 
 /** Promotes a server that `recover` holds, to a timeline after `above`. `changes` are statements to run on it. */
 export async function promote(server: CopyServer, above: number, changes: readonly string[] = []): Promise<void> {
-  const { dir: dataDir, host } = server;
+  const { dir: dataDir, local } = server;
   const { checkpointTimeline } = (await server.control()).control;
   const highest = Math.max(above, ...(await historyTimelines(dataDir)));
-  await putPlaceholders({ dataDir, runAs: host.member.runAs }, checkpointTimeline, highest);
+  await putPlaceholders({ dataDir, runAs: local.member.runAs }, checkpointTimeline, highest);
   await server.sql(
     'SELECT CASE WHEN pg_is_wal_replay_paused() THEN pg_wal_replay_resume()::text ELSE pg_promote(false)::text END',
   );
@@ -72,13 +72,13 @@ async function finish(server: CopyServer, changes: readonly string[]): Promise<v
   await unlockTablespaces(server.dir);
   await unlinkDroppedTablespaces(server.dir, String(oids).split(','));
   // WAL after the target may still be arriving.
-  await killWritersOf(server.dir, server.host.context.clock);
+  await killWritersOf(server.dir, server.local.context.clock);
   await rm(spoolIn(server.dir), { recursive: true, force: true });
 }
 
 /** Starts a promoted copy with the libraries that its extensions need, and no worker for their jobs. Returns those settings. */
 export async function openWithLibraries(server: CopyServer): Promise<Parameters> {
-  const { host, dir } = server;
+  const { local, dir } = server;
   const open = async (libraries: readonly string[]): Promise<Parameters> => {
     const settings =
       libraries.length === 0 ? {} : { shared_preload_libraries: libraries.join(), max_worker_processes: '0' };
@@ -86,11 +86,11 @@ export async function openWithLibraries(server: CopyServer): Promise<Parameters>
     await awaitOpen(server, false);
     return settings;
   };
-  const { member, all } = await librariesFor(host, dir);
+  const { member, all } = await librariesFor(local, dir);
   return open(all).catch((error: unknown) => {
     // A library may have been uninstalled since the backup.
     if (all.length === member.length || server.isRunning()) throw error;
-    host.context.log.log('WARNING', `starting the copy with the member's libraries only: ${reasonOf(error)}`);
+    local.context.log.log('WARNING', `starting the copy with the member's libraries only: ${reasonOf(error)}`);
     return open(member);
   });
 }
@@ -98,7 +98,7 @@ export async function openWithLibraries(server: CopyServer): Promise<Parameters>
 export async function awaitOpen(server: CopyServer, asStandby: boolean): Promise<void> {
   const look = async (): Promise<boolean | undefined> =>
     server.isRunning() ? (await stateOf(server))?.isRecovering === asStandby || undefined : false;
-  if ((await poll(look, POLL_MS, within(server.host, OPEN_MS))) === true) return;
-  server.host.signal.throwIfAborted();
+  if ((await poll(look, POLL_MS, within(server.local, OPEN_MS))) === true) return;
+  server.local.signal.throwIfAborted();
   throw server.failure(server.isRunning() ? 'it did not start in time' : failureIn(await server.log()));
 }

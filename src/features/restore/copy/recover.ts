@@ -10,7 +10,7 @@ import { removeIdlePlaceholders } from '../../../postgres/access/wal/placeholder
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
-import { BULK_MS, within } from '../../copies/host.ts';
+import { BULK_MS, within } from '../../copies/instance.ts';
 import type { Tablespace } from '../plan/catalog.ts';
 import { type Target, targetText } from '../request.ts';
 import type { CopyServer } from '../../copies/copy-server.ts';
@@ -81,7 +81,7 @@ export async function recover(server: CopyServer, recovery: Recovery): Promise<s
     await lockTablespaces(server);
     await server.start({ ...tuning, ...libraries, ...recoveryParameters(recovery) }, parameters);
     const stopPoint = await awaitStop(server, recovery);
-    server.host.signal.throwIfAborted();
+    server.local.signal.throwIfAborted();
     const needed = neverLower(parameters, (await server.control()).parameters);
     const isUnchanged = isDeepStrictEqual(parameters, needed);
     if (isUnchanged && stopPoint !== undefined) return stopPoint;
@@ -91,7 +91,7 @@ export async function recover(server: CopyServer, recovery: Recovery): Promise<s
     const creation = tablespaceCreationIn(log);
     if (creation !== undefined) await createTablespace(server, creation, await recovery.placeTablespace(creation));
     else if (libraries === undefined && needsLibraries(log))
-      libraries = { shared_preload_libraries: (await librariesFor(server.host, server.dir)).all.join() };
+      libraries = { shared_preload_libraries: (await librariesFor(server.local, server.dir)).all.join() };
     else if (isUnchanged) tuning = saferTuning(server, { ...recovery, tuning }, log);
   }
   throw server.failure(`recovery did not end after ${STARTS_MAX} starts`);
@@ -104,7 +104,7 @@ function saferTuning(server: CopyServer, recovery: Recovery, log: string): Param
   // Reading ahead fails on a damaged segment, even if the target lies before it.
   if (!isTooLarge && (prefetch === undefined || wasStopped(log))) throw failureOf(server, recovery, log);
   const change = isTooLarge ? 'with the default buffers' : 'without recovery_prefetch';
-  server.host.context.log.log('WARNING', `continuing recovery ${change}: ${failureIn(log)}`);
+  server.local.context.log.log('WARNING', `continuing recovery ${change}: ${failureIn(log)}`);
   return isTooLarge ? {} : sizes;
 }
 
@@ -115,9 +115,9 @@ function neverLower(before: Parameters, now: Parameters): Parameters {
 }
 
 /** With recovery.signal, PostgreSQL would promote at the end of the WAL, before the timeline number has been chosen. */
-async function prepareStart({ dir, host }: CopyServer, { target }: Recovery): Promise<void> {
+async function prepareStart({ dir, local }: CopyServer, { target }: Recovery): Promise<void> {
   const signal = target.kind === 'latest' ? 'standby.signal' : 'recovery.signal';
-  await writeFileIfChanged({ path: join(dir, signal), mode: 0o600, owner: host.member.runAs }, '');
+  await writeFileIfChanged({ path: join(dir, signal), mode: 0o600, owner: local.member.runAs }, '');
   for (const name of ['postmaster.pid', 'promote']) await removeFile(join(dir, name));
   await removeIdlePlaceholders(dir);
 }
@@ -145,7 +145,7 @@ function recoveryParameters({ target: { kind, value }, isExclusive, timeline, re
 
 /** Undefined if the server has exited, or has paused for another reason than the target. */
 async function awaitStop(server: CopyServer, recovery: Recovery): Promise<string | undefined> {
-  const { clock } = server.host.context;
+  const { clock } = server.local.context;
   const startedMs = clock.bootMs();
   let segment = '';
   let sinceMs = startedMs;
@@ -167,7 +167,7 @@ async function awaitStop(server: CopyServer, recovery: Recovery): Promise<string
     if (stillMs > STALL_MS) throw notReached(recovery, `replay made no progress for ${STALL_MS / 60_000} minutes`);
     return undefined;
   };
-  return (await poll(look, POLL_MS, within(server.host, BULK_MS)))?.stopPoint;
+  return (await poll(look, POLL_MS, within(server.local, BULK_MS)))?.stopPoint;
 }
 
 interface State {

@@ -5,7 +5,7 @@ import { MIB, GIB } from '../../../core/basics/magnitudes.ts';
 import { postmasterAtWork, realPath } from '../../../postgres/access/processes/find-postmaster.ts';
 import { volumeOf } from '../../../system/disk-space.ts';
 import { readHardware } from '../../admin/hardware.ts';
-import { configuredParameter, type Host } from '../../copies/host.ts';
+import { configuredParameter, type Instance } from '../../copies/instance.ts';
 import type { Parameters } from '../../copies/server-settings.ts';
 import type { RestoreRequest } from '../request.ts';
 
@@ -26,7 +26,7 @@ interface Replay {
 const PROCESSES_MAX = 32;
 
 /** The member's server may start at any time during an inspection or a drill. */
-export async function machineFor({ member }: Host, request: RestoreRequest | undefined): Promise<Machine> {
+export async function machineFor({ member }: Instance, request: RestoreRequest | undefined): Promise<Machine> {
   const { cores, memoryBytes } = await readHardware(member.dataDir);
   const isIdle = request?.inspect !== true && postmasterAtWork(realPath(member.dataDir)) === undefined;
   return { isIdle, cores, memoryBytes, availableBytes: Math.min(memoryBytes, freemem()) };
@@ -54,15 +54,15 @@ function megabytes(bytes: number): string {
 
 /** The settings that speed up the replay on the copy in `dir`. It reads ahead only if the member is configured to. */
 export async function replayTuning(
-  host: Host,
+  local: Instance,
   request: RestoreRequest,
   dir: string,
   bytes: number,
 ): Promise<Parameters> {
   const { freeBytes: walFreeBytes } = await volumeOf(join(dir, 'pg_wal'));
-  const readsAhead = /^(on|try|true)$/i.test(configuredParameter(host, 'recovery_prefetch'));
+  const readsAhead = /^(on|try|true)$/i.test(configuredParameter(local, 'recovery_prefetch'));
   return {
-    ...sizedSettings(await machineFor(host, request), { bytes, walFreeBytes }),
-    ...(readsAhead && host.binaries.majorVersion >= 15 && { recovery_prefetch: 'try' }),
+    ...sizedSettings(await machineFor(local, request), { bytes, walFreeBytes }),
+    ...(readsAhead && local.binaries.majorVersion >= 15 && { recovery_prefetch: 'try' }),
   };
 }

@@ -16,7 +16,7 @@ export const UNOBSERVED = [
 ];
 
 export async function resetRoles(server: CopyServer): Promise<void> {
-  const { superuser, replication, rewind } = server.host.member.config().postgresql;
+  const { superuser, replication, rewind } = server.local.member.config().postgresql;
   const names = [superuser, replication, rewind].map((login) => literal(login?.username ?? '')).join();
   const { stored } = await server.sql(
     `SELECT json_object_agg(rolname, rolpassword)::text AS stored FROM pg_authid WHERE rolname IN (${names})`,

@@ -11,7 +11,7 @@ import { WalPath } from '../../repository/coverage.ts';
 import { RESTORE_API } from '../api.ts';
 import { linksIn, walHomeOf } from '../../copies/places.ts';
 import { librariesIn, memberSetting, schedulersAmong } from '../../copies/server-settings.ts';
-import type { Host } from '../../copies/host.ts';
+import type { Instance } from '../../copies/instance.ts';
 import { readRecord } from '../records.ts';
 import type { RestoreRequest, Target } from '../request.ts';
 import { replacementNotes, separationNotes } from '../side-effects.ts';
@@ -28,11 +28,11 @@ import { foreignTimelineNotes, recordedForeignNote } from './foreign-timeline.ts
 const ASK_MS = 5_000;
 
 /** Throws Refusal if the restore is known to be impossible. */
-export async function planRestore(host: Host, request: RestoreRequest): Promise<RestorePlan> {
-  const { scope, name } = host.context;
-  const found = await survey(host, request);
+export async function planRestore(local: Instance, request: RestoreRequest): Promise<RestorePlan> {
+  const { scope, name } = local.context;
+  const found = await survey(local, request);
   const { view, catalog, route, timeline, source } = found;
-  if (request.inspect !== true) await assertReplaceable(host, found, request);
+  if (request.inspect !== true) await assertReplaceable(local, found, request);
   const isOwn = view.initialize.value === catalog.systemId || crossesUpgrade(found);
   const mode = request.inspect === true ? 'inspect' : isOwn ? 'in_place' : 'new_cluster';
   const hasData = mode !== 'inspect' && view.initialize.value !== undefined;
@@ -48,21 +48,21 @@ export async function planRestore(host: Host, request: RestoreRequest): Promise<
     wal: { first: route.firstSegment, last: route.lastSegment, gap: route.gap ?? null },
     replaces: hasData ? view.members.filter((member) => !isKeptForUndo(member)).map((member) => member.name) : [],
     discarded_wal_bytes: mode === 'in_place' ? discardedBytes(found, request.target) : null,
-    data_dir: host.dataDir,
+    data_dir: local.dataDir,
     ...(request.overwrite === true && { overwrites: true }),
-    notes: await notesOf(host, found, request),
+    notes: await notesOf(local, found, request),
   };
 }
 
-async function assertReplaceable(host: Host, { view }: Survey, { overwrite }: RestoreRequest): Promise<void> {
-  const member = host.context.name;
-  const resumable = (await readRecord(host, 'journal'))?.id;
+async function assertReplaceable(local: Instance, { view }: Survey, { overwrite }: RestoreRequest): Promise<void> {
+  const member = local.context.name;
+  const resumable = (await readRecord(local, 'journal'))?.id;
   const problem =
     whyNotStoppable(view, { member }, resumable) ?? (overwrite === true ? whyNotOverwritable(view, member) : undefined);
   if (problem !== undefined) throw new Refusal(problem);
 }
 
-function spaceNotes({ context, scratchDir }: Host, { view, spaceWarning }: Survey, { overwrite }: RestoreRequest) {
+function spaceNotes({ context, scratchDir }: Instance, { view, spaceWarning }: Survey, { overwrite }: RestoreRequest) {
   const effect = needsStandby(view.config.value) ? 'are blocked' : 'are stored on fewer members';
   return [
     spaceWarning !== undefined && `Kornak ${spaceWarning}. It stops before a disk is full.`,
@@ -87,7 +87,7 @@ function upgradeNote(found: Survey, { inspect }: RestoreRequest): string | false
   return `The cluster returns to ${version}, which every member must have installed. This discards every commit since the version changed, and all replicas are rebuilt, including a kept member whose agent is down.`;
 }
 
-function collationNote({ member, binaries }: Host, { catalog }: Survey): string | false {
+function collationNote({ member, binaries }: Instance, { catalog }: Survey): string | false {
   const record = readCollationRecord(member);
   if (record === undefined || !hasChangedOn(catalog.majorVersion ?? binaries.majorVersion, record)) return false;
   return 'If the target precedes the change of collation library, applications are rejected after the restore until the indexes on text are rebuilt. "kornakctl doctor" shows the progress.';
@@ -110,25 +110,25 @@ function discardedBytes(found: Survey, target: Target): number | null {
   return Math.max(0, Number(end - (lsnFromText(value) ?? path.startOf(number))));
 }
 
-async function notesOf(host: Host, found: Survey, request: RestoreRequest): Promise<readonly string[]> {
+async function notesOf(local: Instance, found: Survey, request: RestoreRequest): Promise<readonly string[]> {
   const { route, hasFallback, discarded } = found;
-  const hasWalLink = (await linksIn(host.dataDir)).some(({ name }) => name === 'pg_wal');
-  const losesWalLink = request.inspect !== true && hasWalLink && (await walHomeOf(host.dataDir)) === undefined;
+  const hasWalLink = (await linksIn(local.dataDir)).some(({ name }) => name === 'pg_wal');
+  const losesWalLink = request.inspect !== true && hasWalLink && (await walHomeOf(local.dataDir)) === undefined;
   return [
     ...(found.source.notes ?? []),
     ...foreignNotes(found, request),
-    ...spaceNotes(host, found, request),
+    ...spaceNotes(local, found, request),
     ...archiveNotes(found, request),
     route.backup.hasPageErrors === true &&
       'This backup has pages with invalid checksums. Run pg_amcheck after the restore.',
-    registrationWarning(host, request, found.origin),
+    registrationWarning(local, request, found.origin),
     hasFallback && 'If the target precedes this backup, older backups are tried.',
     discarded && timelineNote(discarded, request),
     uncheckedNote(found, request),
     upgradeNote(found, request),
-    request.inspect !== true && collationNote(host, found),
+    request.inspect !== true && collationNote(local, found),
     request.inspect !== true && oneCopyNote(found.view.config.value),
-    ...(request.inspect === true ? [] : await sideEffectNotes(host, found)),
+    ...(request.inspect === true ? [] : await sideEffectNotes(local, found)),
     losesWalLink && 'The separate WAL directory cannot be renamed, so the restored data will have pg_wal inside it.',
   ].filter((note) => typeof note === 'string');
 }
@@ -160,15 +160,15 @@ function timelineNote({ problem, ifBeyond }: Discarded, { timeline }: RestoreReq
 }
 
 /** The original's primary knows the names. A restore must not depend on its answer. */
-async function sideEffectNotes(host: Host, { view, origin, isSeparate }: Survey): Promise<readonly string[]> {
+async function sideEffectNotes(local: Instance, { view, origin, isSeparate }: Survey): Promise<readonly string[]> {
   const primary = runningPrimary(origin);
   const call = { ...RESTORE_API.replication, budgetMs: ASK_MS };
-  const replication = primary && (await callFeature(host.context, primary, call).catch(() => undefined));
+  const replication = primary && (await callFeature(local.context, primary, call).catch(() => undefined));
   if (!isSeparate) return replacementNotes(replication);
   const name = 'shared_preload_libraries';
   const setting = origin.config.value?.parameters[name];
   const [ours, theirs] = [
-    librariesIn(await memberSetting(host, name)),
+    librariesIn(await memberSetting(local, name)),
     librariesIn(typeof setting === 'string' ? setting : ''),
   ];
   const turnedOff = separationNotes(replication, schedulersAmong([...ours, ...theirs]));

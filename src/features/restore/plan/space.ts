@@ -8,7 +8,7 @@ import { sizesOf, tableDirectories } from '../../../postgres/access/data/data-si
 import { checkSpace, type SpaceNeed, volumeOf } from '../../../system/disk-space.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { RESERVE_BYTES } from '../../copies/disk-watch.ts';
-import { type Host, scratchDirOf, within } from '../../copies/host.ts';
+import { type Instance, scratchDirOf, within } from '../../copies/instance.ts';
 import { walHomeOf } from '../../copies/places.ts';
 import type { RestoreRequest } from '../request.ts';
 import type { Tablespace } from './catalog.ts';
@@ -23,21 +23,21 @@ interface Copy {
 const GROWTH = { share: 0.1, minBytes: 64 * 2 ** 20, maxBytes: 16 * 2 ** 30 };
 
 /** Throws Refusal if the copy does not fit. Returns a warning if that cannot be known. */
-export async function assertFits(host: Host, request: RestoreRequest, copy: Copy): Promise<string | undefined> {
-  const needs = await needsOf(host, copy);
+export async function assertFits(local: Instance, request: RestoreRequest, copy: Copy): Promise<string | undefined> {
+  const needs = await needsOf(local, copy);
   let verdict = await checkSpace(needs);
   if (verdict.kind === 'short' && request.overwrite === true) {
-    const sizes = await sizesOf(await tableDirectories(host.dataDir), within(host, MEASURE_MS));
+    const sizes = await sizesOf(await tableDirectories(local.dataDir), within(local, MEASURE_MS));
     verdict = await checkSpace([...needs, ...sizes.map(({ dir, bytes }) => ({ dir, bytes: bytes && -bytes }))]);
   }
   if (verdict.kind !== 'short') return verdict.kind === 'unknown' ? verdict.warning : undefined;
-  throw new Refusal({ ...BACKUP_ERRORS.noSpace(verdict.shortage), hint: remedyFor(host, request, copy.view) });
+  throw new Refusal({ ...BACKUP_ERRORS.noSpace(verdict.shortage), hint: remedyFor(local, request, copy.view) });
 }
 
-async function needsOf(host: Host, { bytes, tablespaces }: Copy): Promise<readonly SpaceNeed[]> {
-  const dir = dirname(host.dataDir);
-  const walHome = await walHomeOf(host.dataDir);
-  const homes = scratchDirOf(host) === undefined ? tablespaces.map(({ path }) => path) : [];
+async function needsOf(local: Instance, { bytes, tablespaces }: Copy): Promise<readonly SpaceNeed[]> {
+  const dir = dirname(local.dataDir);
+  const walHome = await walHomeOf(local.dataDir);
+  const homes = scratchDirOf(local) === undefined ? tablespaces.map(({ path }) => path) : [];
   const volumes = await Promise.all([dir, ...homes].map((each) => volumeOf(each).catch(() => undefined)));
   const growth = Math.min(GROWTH.maxBytes, Math.max(GROWTH.minBytes, bytes * GROWTH.share));
   // A backup does not say how its size is divided among the tablespaces.
@@ -48,7 +48,7 @@ async function needsOf(host: Host, { bytes, tablespaces }: Copy): Promise<readon
   ];
 }
 
-function remedyFor({ context }: Host, { inspect, overwrite }: RestoreRequest, view: ClusterView): string {
+function remedyFor({ context }: Instance, { inspect, overwrite }: RestoreRequest, view: ClusterView): string {
   if (inspect === true)
     return `set kornak.backup.drill.directory on ${context.name} to a volume with room, or choose another member with --member`;
   const replica = overwrite === true ? undefined : memberToOverwrite(view);

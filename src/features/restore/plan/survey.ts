@@ -5,7 +5,7 @@ import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { parked, whyNotRenamable } from '../../copies/places.ts';
-import type { Host } from '../../copies/host.ts';
+import type { Instance } from '../../copies/instance.ts';
 import { assertMovable } from '../archive-move.ts';
 import type { RestoreRequest } from '../request.ts';
 import { baseBackupSource } from '../source/base-backup.ts';
@@ -50,19 +50,23 @@ export interface Survey {
 }
 
 /** `missed` names the backups that were tried in vain. */
-export async function survey(host: Host, request: RestoreRequest, missed: readonly string[] = []): Promise<Survey> {
-  const { dcs, scope, clock } = host.context;
+export async function survey(
+  local: Instance,
+  request: RestoreRequest,
+  missed: readonly string[] = [],
+): Promise<Survey> {
+  const { dcs, scope, clock } = local.context;
   const cluster = request.from_cluster ?? scope;
   const { view } = await dcs.read(scope);
   const origin = cluster === scope ? view : (await dcs.read(cluster)).view;
-  const source = await openSource(host, request, origin);
-  const wal = await readWal(host, source, origin, request);
+  const source = await openSource(local, request, origin);
+  const wal = await readWal(local, source, origin, request);
   const { catalog, timeline, primary } = wal;
-  await assertVersionFits(host, view, catalog, request);
+  await assertVersionFits(local, view, catalog, request);
   const isOwn = isOwnBackup(view, catalog);
   if (!isOwn) assertOwnBackup(catalog, view, request, scope);
   // A copy keeps the system identifier, so neither pgBackRest nor Kornak can tell a rehearsal from the loss of the original.
-  const takesOverArchive = request.inspect !== true && !isOwn && (await checkTakeover(host, request, source, catalog));
+  const takesOverArchive = request.inspect !== true && !isOwn && (await checkTakeover(local, request, source, catalog));
   const isSeparate = cluster !== scope || !isOriginal(request, source, isOwn);
   const discarded = checkTimeline(wal, request);
   const liveLsn = primary && (primary.data.xlogLocation ?? 0n) + catalog.segmentBytes;
@@ -70,22 +74,22 @@ export async function survey(host: Host, request: RestoreRequest, missed: readon
   const all = routesIn(source, catalog, { target: request.target, timeline, backup: request.backup, liveLsn, nowMs });
   const [route = all[0], ...others] = all.filter(({ backup }) => !missed.includes(backup.label));
   const tablespaces = await source.tablespaces(route.backup);
-  await assertPlaceFor(host, request);
-  const spaceWarning = await assertFits(host, request, { view, bytes: route.backup.bytes, tablespaces });
+  await assertPlaceFor(local, request);
+  const spaceWarning = await assertFits(local, request, { view, bytes: route.backup.bytes, tablespaces });
   const copy = { route, tablespaces, spaceWarning };
   const hasFallback = others.length > 0;
   return { ...wal, ...copy, view, origin, source, hasFallback, takesOverArchive, isSeparate, discarded };
 }
 
 async function assertVersionFits(
-  host: Host,
+  local: Instance,
   view: ClusterView,
   catalog: Catalog,
   request: RestoreRequest,
 ): Promise<void> {
-  if (request.inspect !== true) await assertSparesKept(host, view, catalog.systemId);
+  if (request.inspect !== true) await assertSparesKept(local, view, catalog.systemId);
   // A drill can check the files of a backup even without the programs for it.
-  if (host.drill === undefined) await assertVersion(host, view, catalog, request);
+  if (local.drill === undefined) await assertVersion(local, view, catalog, request);
 }
 
 /** A target that is out of reach may be in a repository that could not be read. */
@@ -121,14 +125,14 @@ function checkTimeline(
 
 /** Whether a new cluster would write into an archive of the original. Throws Refusal unless the request confirms that. */
 async function checkTakeover(
-  host: Host,
+  local: Instance,
   request: RestoreRequest,
   source: BackupSource,
   { systemId }: Catalog,
 ): Promise<boolean> {
   const archiveInUse = async (): Promise<string | undefined> => {
     if (source.isOwnArchive) return source.description;
-    return request.from_basebackup === undefined ? undefined : ownStanzaOf(host, systemId);
+    return request.from_basebackup === undefined ? undefined : ownStanzaOf(local, systemId);
   };
   // The repository may have been lost with the original, and must not prevent a restore that does not need it.
   if (request.take_over_archive === true)
@@ -138,33 +142,33 @@ async function checkTakeover(
     );
   const archive = await archiveInUse();
   if (archive === undefined) return false;
-  throw new Refusal(RESTORE_ERRORS.archiveInUse({ cluster: host.context.scope, source: archive }));
+  throw new Refusal(RESTORE_ERRORS.archiveInUse({ cluster: local.context.scope, source: archive }));
 }
 
-async function openSource(host: Host, request: RestoreRequest, origin: ClusterView): Promise<BackupSource> {
-  const { scope } = host.context;
+async function openSource(local: Instance, request: RestoreRequest, origin: ClusterView): Promise<BackupSource> {
+  const { scope } = local.context;
   const { from_cluster: cluster = scope, from_basebackup: dir, wal_archive: archive = '' } = request;
   const source =
-    dir === undefined ? await repositorySource(host, cluster, origin, request) : baseBackupSource(host, dir, archive);
+    dir === undefined ? await repositorySource(local, cluster, origin, request) : baseBackupSource(local, dir, archive);
   if (cluster !== scope && request.inspect !== true && source.isOwnArchive)
     throw new Refusal(RESTORE_ERRORS.sharedArchive({ cluster: scope, source: cluster }));
-  assertMovable(host, source.archiveMoves);
+  assertMovable(local, source.archiveMoves);
   return source;
 }
 
 /** The default timeline is that of the running primary, or else the newest one that the archive or this member has, unless that is foreign. */
-async function readWal(host: Host, source: BackupSource, origin: ClusterView, request: RestoreRequest) {
+async function readWal(local: Instance, source: BackupSource, origin: ClusterView, request: RestoreRequest) {
   const newest = await source.catalog();
   const wanted = requestedTimeline(newest, request);
-  const localWalDir = await walDirectoryOf(host, newest.systemId);
+  const localWalDir = await walDirectoryOf(local, newest.systemId);
   const withLocal = (stored: Catalog): Promise<Catalog> =>
     localWalDir === undefined
-      ? Promise.resolve(upTo(stored, host.drill?.lastSegment))
+      ? Promise.resolve(upTo(stored, local.drill?.lastSegment))
       : withLocalWal(stored, localWalDir);
   const all = await withLocal(newest);
   const leader = origin.initialize.value === newest.systemId ? runningPrimary(origin) : undefined;
   const foreign = source.isOwnArchive
-    ? recordedForeign(host.context.keysOf('backup'), origin, newest.systemId)
+    ? recordedForeign(local.context.keysOf('backup'), origin, newest.systemId)
     : undefined;
   const timeline = wanted ?? leader?.data.timeline ?? newestOwnTimeline(all, foreign);
   const stored = isCompleteFor(all, timeline) ? newest : await source.catalog(timeline);
@@ -202,7 +206,12 @@ export function runningPrimary(view: ClusterView): Member | undefined {
 }
 
 /** The catalog of a base backup has the system identifier of its WAL archive. Only the extracted copy shows the backup's own. */
-export function assertSameSystem({ context }: Host, found: Survey, request: RestoreRequest, systemId: string): void {
+export function assertSameSystem(
+  { context }: Instance,
+  found: Survey,
+  request: RestoreRequest,
+  systemId: string,
+): void {
   const { view, catalog, source } = found;
   if (systemId === catalog.systemId) return;
   assertOwnBackup({ systemId }, view, request, context.scope);
@@ -222,7 +231,10 @@ function assertOwnBackup(
     throw new Refusal(RESTORE_ERRORS.foreignBackup({ theirs: systemId, ours, cluster }));
 }
 
-async function walDirectoryOf({ dataDir, scratchDir, member }: Host, systemId: string): Promise<string | undefined> {
+async function walDirectoryOf(
+  { dataDir, scratchDir, member }: Instance,
+  systemId: string,
+): Promise<string | undefined> {
   const walDir = join(scratchDir === undefined ? dataDir : member.dataDir, 'pg_wal');
   const [oldest] = await segmentNamesIn(walDir).catch(() => []);
   const header = oldest === undefined ? undefined : await segmentHeader(join(walDir, oldest));
@@ -230,7 +242,7 @@ async function walDirectoryOf({ dataDir, scratchDir, member }: Host, systemId: s
 }
 
 /** A copy for inspection never takes the place of the data directory, so that may be a mount point. */
-async function assertPlaceFor({ dataDir, scratchDir }: Host, { inspect }: RestoreRequest): Promise<void> {
+async function assertPlaceFor({ dataDir, scratchDir }: Instance, { inspect }: RestoreRequest): Promise<void> {
   if (scratchDir !== undefined) return;
   const reason = await whyNotRenamable(inspect === true ? parked(dataDir, 'inspect') : dataDir);
   if (reason !== undefined) throw new Refusal(RESTORE_ERRORS.cannotRename({ dir: dataDir, reason }));

@@ -7,7 +7,7 @@ import type { TaskProgress } from '../../../core/model/task.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { BULK_MS, type Host, readView, within } from '../../copies/host.ts';
+import { BULK_MS, type Instance, readView, within } from '../../copies/instance.ts';
 
 const STARTING = 'starting the primary';
 const POLL_MS = 50;
@@ -82,12 +82,12 @@ export class ProgressWatch {
 
 /** `onRebuild` is called once, when only replicas are still awaited. */
 export async function awaitCluster(
-  host: Host,
+  local: Instance,
   minTimeline: number,
   progress: (now: TaskProgress) => void,
   onRebuild?: () => Promise<void>,
 ): Promise<void> {
-  const { clock } = host.context;
+  const { clock } = local.context;
   const watch = new ProgressWatch();
   let last = { reason: 'etcd is unreachable', sinceMs: clock.bootMs() };
   let rebuilding: Promise<void> | undefined;
@@ -96,7 +96,7 @@ export async function awaitCluster(
     if (phase !== STARTING) await (rebuilding ??= onRebuild?.());
   };
   const look = async (): Promise<boolean | undefined> => {
-    const view = await readView(host).catch(() => undefined);
+    const view = await readView(local).catch(() => undefined);
     const now = view && whyUnhealthy(view, minTimeline);
     if (view !== undefined && now === undefined) return true;
     if (now !== undefined) {
@@ -105,6 +105,6 @@ export async function awaitCluster(
     }
     return now?.isStuck === true || clock.bootMs() - last.sinceMs > STALL_MS ? false : undefined;
   };
-  if ((await poll(look, POLL_MS, within(host, BULK_MS))) !== true)
+  if ((await poll(look, POLL_MS, within(local, BULK_MS))) !== true)
     throw new Refusal(RESTORE_ERRORS.notHealthy({ reason: last.reason }));
 }

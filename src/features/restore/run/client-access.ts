@@ -2,15 +2,15 @@
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import { requestRun } from '../../probe/request.ts';
 import type { ProbeRun } from '../../probe/status.ts';
-import { type Host, readView } from '../../copies/host.ts';
+import { type Instance, readView } from '../../copies/instance.ts';
 import type { RestoreOutcome } from '../status.ts';
 
 export class ClientAccess {
-  readonly #host: Host;
+  readonly #local: Instance;
   #repairs: ProbeRun['repairs'] = [];
 
-  constructor(host: Host) {
-    this.#host = host;
+  constructor(local: Instance) {
+    this.#local = local;
   }
 
   /** Applications need not wait until the replicas are rebuilt. `verify` repeats this, and reports a failure. */
@@ -29,7 +29,7 @@ export class ClientAccess {
   }
 
   async #request(probe: boolean): Promise<ProbeRun> {
-    const { context } = this.#host;
-    return requestRun(context, { cluster: context.scope, view: await readView(this.#host) }, { repair: true, probe });
+    const { context } = this.#local;
+    return requestRun(context, { cluster: context.scope, view: await readView(this.#local) }, { repair: true, probe });
   }
 }

@@ -7,7 +7,7 @@ import { CopyServer } from '../../copies/copy-server.ts';
 import { parked } from '../../copies/places.ts';
 import { discardCopy, type Preparation, prepareCopy, serverOn } from '../copy/prepare.ts';
 import { assertCanServe, finishInterruptedPromotion, isPromoted, promote } from '../copy/promote.ts';
-import { type Host, readView } from '../../copies/host.ts';
+import { type Instance, readView } from '../../copies/instance.ts';
 import { type CopyState, writeRecord } from '../records.ts';
 import {
   DETACH_SUBSCRIPTIONS,
@@ -45,32 +45,32 @@ async function recordPasswords(server: CopyServer, { state, update }: Preparatio
   const { undone, passwords: earlier } = state();
   // The restore that is being undone may have brought back old passwords.
   if (undone !== undefined && undone.kept_passwords === undefined) return;
-  const view = await readView(server.host);
+  const view = await readView(server.local);
   const { systemId } = (await server.control()).control;
   if (undone === undefined && systemId !== view.initialize.value && !isOfUpgradedCluster(view, systemId)) return;
   const passwords = await readPasswords(server, view);
   if (passwords.kept !== undefined || earlier === undefined) await update({ passwords });
 }
 
-export function incomingCopy(host: Host, { label, request }: CopyState): IncomingCopy {
-  const { scope } = host.context;
+export function incomingCopy(local: Instance, { label, request }: CopyState): IncomingCopy {
+  const { scope } = local.context;
   const isOther = (request?.from_cluster ?? scope) !== scope;
   const isSeparate = ({ extracted }: CopyState): boolean => extracted?.isSeparate ?? isOther;
   const changesFor = (state: CopyState): readonly string[] =>
     isSeparate(state) ? [DETACH_SUBSCRIPTIONS] : passwordStatements(state.passwords);
   const changeNotes = async (server: CopyServer, state: CopyState): Promise<readonly string[] | undefined> =>
     isSeparate(state)
-      ? separationNotes(replicationFrom(await server.sql(REPLICATION)), await schedulersOf(host, server.dir))
+      ? separationNotes(replicationFrom(await server.sql(REPLICATION)), await schedulersOf(local, server.dir))
       : state.passwords?.notes;
   return {
     async recover(preparation, onInvalid) {
-      const { server, stopped } = await prepareCopy(host, preparation);
+      const { server, stopped } = await prepareCopy(local, preparation);
       await assertCanServe(server);
       const invalid = request === undefined ? [] : await invalidDatabaseNotes(server);
       // This comes first, because a resumed restore could not find the mark of the DROP before a newer restartpoint.
       if (invalid.length > 0) await onInvalid(invalid);
       // The promotion would otherwise write them while the cluster is stopped.
-      if (request !== undefined && host.member.status()?.leader !== undefined) {
+      if (request !== undefined && local.member.status()?.leader !== undefined) {
         preparation.progress({ phase: 'writing the buffers to disk' });
         await server.flush();
       }
@@ -84,23 +84,23 @@ export function incomingCopy(host: Host, { label, request }: CopyState): Incomin
       return { stopped, highestTimeline, notes, promote: (above) => promote(server, above, changesFor(state)) };
     },
     async finishPromotion(state, above) {
-      const idle = await serverOn(host, label);
+      const idle = await serverOn(local, label);
       if (!(await isPromoted(idle, above))) return false;
       await finishInterruptedPromotion(idle, changesFor(state));
       return true;
     },
     async adopt(state, clusterSystemId) {
-      const idle = await serverOn(host, label);
+      const idle = await serverOn(local, label);
       const { systemId, checkpointTimeline: timeline } = (await idle.control()).control;
-      const schedulers = isSeparate(state) ? await schedulersOf(host, idle.dir) : [];
-      const config = clusterSystemId === undefined && (await readSharedConfig({ ...host.member, dataDir: idle.dir }));
-      if (config) await writeRecord(host, 'original', { config });
+      const schedulers = isSeparate(state) ? await schedulersOf(local, idle.dir) : [];
+      const config = clusterSystemId === undefined && (await readSharedConfig({ ...local.member, dataDir: idle.dir }));
+      if (config) await writeRecord(local, 'original', { config });
       // Kept data has the configuration that belongs to it.
-      if (request !== undefined) await adoptConfiguration(host, idle.dir, isOther || systemId !== clusterSystemId);
-      await turnOffSchedulers(host, idle.dir, schedulers);
-      return { systemId, timeline, major: idle.host.binaries.majorVersion };
+      if (request !== undefined) await adoptConfiguration(local, idle.dir, isOther || systemId !== clusterSystemId);
+      await turnOffSchedulers(local, idle.dir, schedulers);
+      return { systemId, timeline, major: idle.local.binaries.majorVersion };
     },
-    kill: () => new CopyServer(host, parked(host.dataDir, label)).kill(),
-    discard: (state) => discardCopy(host, state),
+    kill: () => new CopyServer(local, parked(local.dataDir, label)).kill(),
+    discard: (state) => discardCopy(local, state),
   };
 }

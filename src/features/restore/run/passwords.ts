@@ -8,7 +8,7 @@ import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { literal } from '../../../core/model/sql-quote.ts';
 import type { CopyServer } from '../../copies/copy-server.ts';
-import type { Host } from '../../copies/host.ts';
+import type { Instance } from '../../copies/instance.ts';
 import type { LocalMember } from '../../feature.ts';
 import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
 import { UNOBSERVED } from '../copy/roles.ts';
@@ -33,8 +33,8 @@ const ROLES_AFTER = `${ROLES} HAVING NOT pg_is_in_recovery() OR pg_last_wal_repl
 
 /** Compares the cluster with a copy that is held at its target. A cluster that cannot be asked does not prevent its restore. */
 export async function readPasswords(copy: CopyServer, view: ClusterView, endpointsFile?: string): Promise<Passwords> {
-  const { host } = copy;
-  const { superuser, replication, rewind } = host.member.config().postgresql;
+  const { local } = copy;
+  const { superuser, replication, rewind } = local.member.config().postgresql;
   // Other steps of the restore set these.
   const own = new Set([superuser.username, replication.username, rewind?.username, AUTH_USER, PROBE_NAME]);
   const rolesIn = (json: unknown): readonly Role[] =>
@@ -42,14 +42,14 @@ export async function readPasswords(copy: CopyServer, view: ClusterView, endpoin
       .parse(JSON.parse(String(json)))
       .filter(({ name }) => !own.has(name));
   try {
-    const { users = [] } = (await readEndpoints(host.context.scope, endpointsFile)) ?? {};
+    const { users = [] } = (await readEndpoints(local.context.scope, endpointsFile)) ?? {};
     const restored = await copy.sql(ROLES);
-    const current = await currentRoles(host, view, restored['lsn']);
+    const current = await currentRoles(local, view, restored['lsn']);
     const managed = new Set(users.map(({ name }) => name));
     const passwords = compareRoles(rolesIn(current['roles']), rolesIn(restored['roles']), managed);
     return current['replica'] === true ? { ...passwords, notes: [...passwords.notes, FROM_REPLICA] } : passwords;
   } catch (error) {
-    host.signal.throwIfAborted();
+    local.signal.throwIfAborted();
     return {
       notes: [`Warning: the passwords from before the restore could not be read: ${reasonOf(error)}. ${CHECK_LOGINS}`],
     };
@@ -57,14 +57,14 @@ export async function readPasswords(copy: CopyServer, view: ClusterView, endpoin
 }
 
 /** Asks the primary, or else this member, which may lag or be stopped. */
-async function currentRoles(host: Host, view: ClusterView, targetLsn: unknown): Promise<Row> {
-  const { context, member, signal } = host;
+async function currentRoles(local: Instance, view: ClusterView, targetLsn: unknown): Promise<Row> {
+  const { context, member, signal } = local;
   const ask = async (server: Pick<LocalMember, 'sql'>): Promise<Row> => {
     const [row] = await server.sql({ timeoutMs: SQL_MS, signal }, (query) => query(ROLES_AFTER, [targetLsn]));
     if (row === undefined) throw new Error('no server that is ahead of the target answered');
     return row;
   };
-  const primary = remotePrimary(host, view);
+  const primary = remotePrimary(local, view);
   if (primary === undefined) return ask(member);
   return ask(primary).catch((error: unknown) => {
     context.log.log('WARNING', `could not read the roles on the primary; trying this member: ${reasonOf(error)}`);

@@ -19,7 +19,7 @@ import { applyMove, planExchange, revertMove } from '../../copies/exchange.ts';
 import { moveArchives, moveArchivesBack } from '../archive-move.ts';
 import { leaderPositionIn } from '../copy/kept-data.ts';
 import { parked, removeParked } from '../../copies/places.ts';
-import { type Host, readView } from '../../copies/host.ts';
+import { type Instance, readView } from '../../copies/instance.ts';
 import { type Journal, writeRecord } from '../records.ts';
 import { targetText } from '../request.ts';
 import type { RestoreOutcome } from '../status.ts';
@@ -42,7 +42,7 @@ export function keptLabelOf(id: string): string {
 }
 
 /** With the marker, the agent would move the restored data aside. Without it, an undo could start the half-written files. */
-async function settleUnfinishedWork({ member, dataDir }: Host): Promise<void> {
+async function settleUnfinishedWork({ member, dataDir }: Instance): Promise<void> {
   if ((await unfinishedWork(member)) === undefined) return;
   if (!(await isEmptyDirectory(dataDir))) throw new Refusal(RESTORE_ERRORS.dataUnfinished({ dataDir }));
   await forgetTablespaces(member);
@@ -50,23 +50,23 @@ async function settleUnfinishedWork({ member, dataDir }: Host): Promise<void> {
 }
 
 export class Run {
-  readonly #host: Host;
+  readonly #local: Instance;
   readonly #operation: RunningOperation;
   readonly #copy: IncomingCopy;
   readonly #stop: ClusterStop;
   #journal: Journal;
 
   constructor(
-    host: Host,
+    local: Instance,
     journal: Journal,
     operation: RunningOperation,
-    copy: IncomingCopy = incomingCopy(host, journal),
+    copy: IncomingCopy = incomingCopy(local, journal),
   ) {
-    this.#host = host;
+    this.#local = local;
     this.#journal = journal;
     this.#operation = operation;
     this.#copy = copy;
-    this.#stop = host.context.clusterStop({ id: journal.id });
+    this.#stop = local.context.clusterStop({ id: journal.id });
   }
 
   /**
@@ -74,7 +74,7 @@ export class Run {
    * with `canAsk`, if the target leaves a database invalid.
    */
   async complete(canAsk = false): Promise<RestoreOutcome> {
-    const { context } = this.#host;
+    const { context } = this.#local;
     const data = { run: this.#journal.id };
     if (this.#journal.exchange !== undefined) await this.#operation.passPointOfNoReturn({ data, ...STOPPED });
     else
@@ -85,22 +85,22 @@ export class Run {
         if (error instanceof NeedsConfirmation) throw error;
         if (context.signal.aborted) await this.#copy.kill();
         else await this.#orInterrupted(this.#rollBackAfter(error));
-        throw this.#journal.overwritten === undefined ? error : withOverwriteHint(this.#host, error);
+        throw this.#journal.overwritten === undefined ? error : withOverwriteHint(this.#local, error);
       }
     const promoted = this.#journal.promoted ?? { systemId: '', timeline: 0, previous: null };
     await this.#orInterrupted(this.#switch(promoted));
     if (this.#journal.overwritten !== undefined)
-      await this.#orInterrupted(removeParked(this.#host.dataDir, keptLabelOf(this.#journal.id), []));
+      await this.#orInterrupted(removeParked(this.#local.dataDir, keptLabelOf(this.#journal.id), []));
     // The HA loop does the rest, even if this process dies.
     await this.#orInterrupted(this.#operation.save({ recovery: undefined }));
-    const access = new ClientAccess(this.#host);
-    await awaitCluster(this.#host, promoted.timeline, this.#operation.progress, () =>
+    const access = new ClientAccess(this.#local);
+    await awaitCluster(this.#local, promoted.timeline, this.#operation.progress, () =>
       this.#holdForRebuild().then(() => access.repair()),
     );
     // The probe does not commit while the cluster counts as stopped.
     await this.#holdForRebuild();
     await this.#stop.release();
-    await writeRecord(this.#host, 'journal', undefined);
+    await writeRecord(this.#local, 'journal', undefined);
     const { id, request, stopped = null } = this.#journal;
     const text = `${request === undefined ? 'the cluster was returned to its data from before the restore' : `the cluster was restored to ${targetText(request.target)}`}, and is on timeline ${promoted.timeline}`;
     context.publish({ kind: 'restore.finished', text, evidence: { id, stopped } });
@@ -127,10 +127,10 @@ export class Run {
       await this.#stop.awaitLocalStop();
       for (const [done, move] of [...exchange.moves.entries()].slice(0, exchange.done + 1).toReversed()) {
         await this.#update({ exchange: { ...exchange, done } });
-        await revertMove(move, this.#host.member.runAs);
+        await revertMove(move, this.#local.member.runAs);
       }
-      if (this.#journal.overwritten !== undefined) await markOverwritten(this.#host);
-      await moveArchivesBack(this.#host, this.#journal.extracted);
+      if (this.#journal.overwritten !== undefined) await markOverwritten(this.#local);
+      await moveArchivesBack(this.#local, this.#journal.extracted);
     }
     await this.#copy.kill();
     // The clone of an overwritten member needs the space. A cluster that is stopped does not wait for that.
@@ -140,27 +140,27 @@ export class Run {
     }
     await this.#stop.release();
     await this.#copy.discard(this.#journal);
-    await writeRecord(this.#host, 'journal', undefined);
+    await writeRecord(this.#local, 'journal', undefined);
     return true;
   }
 
   async #rollBackAfter(error: unknown): Promise<void> {
-    const problem = error instanceof KornakError && !this.#host.signal.aborted ? { problem: error.problem } : {};
-    const text = `restore ${this.#journal.id} is being rolled back: ${this.#host.signal.aborted ? 'it was cancelled' : reasonOf(error)}`;
-    this.#host.context.publish({ kind: 'restore.failed', text, ...problem });
+    const problem = error instanceof KornakError && !this.#local.signal.aborted ? { problem: error.problem } : {};
+    const text = `restore ${this.#journal.id} is being rolled back: ${this.#local.signal.aborted ? 'it was cancelled' : reasonOf(error)}`;
+    this.#local.context.publish({ kind: 'restore.failed', text, ...problem });
     await this.rollBack();
   }
 
   async #promoteCopy(canAsk: boolean): Promise<void> {
-    const { dataDir, binaries, signal } = this.#host;
+    const { dataDir, binaries, signal } = this.#local;
     const { id, label, aboveTimeline } = this.#journal;
-    this.#stop.assertOwned(await readView(this.#host));
+    this.#stop.assertOwned(await readView(this.#local));
     if (aboveTimeline !== undefined) await this.#operation.confirm(STOPPED);
     await this.#copy.kill();
     if (aboveTimeline === undefined || !(await this.#copy.finishPromotion(this.#journal, aboveTimeline)))
       await this.#recoverAndPromote(canAsk);
-    if (this.#journal.overwritten === undefined) await settleUnfinishedWork(this.#host);
-    const view = await readView(this.#host);
+    if (this.#journal.overwritten === undefined) await settleUnfinishedWork(this.#local);
+    const view = await readView(this.#local);
     const { initialize, last } = view;
     const data = await this.#copy.adopt(this.#journal, initialize.value);
     const moves = await planExchange({ dataDir, incomingLabel: label, keptLabel: keptLabelOf(id), ...binaries });
@@ -174,7 +174,7 @@ export class Run {
   async #recoverAndPromote(canAsk: boolean): Promise<void> {
     const { progress } = this.#operation;
     const update = (change: Partial<Journal>): Promise<void> => this.#update(change);
-    await giveUpData(this.#host, { journal: this.#journal, update, operation: this.#operation, stop: this.#stop });
+    await giveUpData(this.#local, { journal: this.#journal, update, operation: this.#operation, stop: this.#stop });
     const recovered = await this.#copy.recover({ state: () => this.#journal, update, progress }, async (invalid) => {
       if (canAsk) await this.#askAbout(invalid);
     });
@@ -189,7 +189,7 @@ export class Run {
     const { request, aboveTimeline } = this.#journal;
     if (request?.target.kind === 'latest' || aboveTimeline !== undefined) return;
     await this.#copy.kill();
-    const member = this.#host.context.name;
+    const member = this.#local.context.name;
     throw new NeedsConfirmation(RESTORE_ERRORS.invalidDatabase({ member, notes: invalid.join(' ') }));
   }
 
@@ -199,24 +199,24 @@ export class Run {
     progress({ phase });
     await this.#operation.confirm(STOPPED);
     const onWait = (awaited: string): void => progress({ phase, waiting_for: awaited });
-    return this.#stop.stop({ highestTimeline, signal: this.#host.signal, onWait });
+    return this.#stop.stop({ highestTimeline, signal: this.#local.signal, onWait });
   }
 
   async #switch(promoted: NonNullable<Journal['promoted']>): Promise<void> {
-    const host = this.#host;
+    const local = this.#local;
     const { id, request, exchange = { moves: [], done: 0 } } = this.#journal;
-    const view = await readView(host);
+    const view = await readView(local);
     if (isCommitted(view, promoted)) return;
     this.#stop.assertOwned(view);
     this.#operation.progress({ phase: 'exchanging the data directory' });
     await this.#stop.awaitLocalStop();
-    await moveArchives(host, this.#journal.extracted);
+    await moveArchives(local, this.#journal.extracted);
     for (const [index, move] of [...exchange.moves.entries()].slice(exchange.done)) {
-      await applyMove(move, host.member.runAs);
+      await applyMove(move, local.member.runAs);
       await this.#update({ exchange: { ...exchange, done: index + 1 } });
     }
-    if (this.#journal.overwritten !== undefined) await clearUnfinished(host.member);
-    await writeRecord(host, 'last', {
+    if (this.#journal.overwritten !== undefined) await clearUnfinished(local.member);
+    await writeRecord(local, 'last', {
       id,
       at: new Date().toISOString(),
       timeline: promoted.timeline,
@@ -233,7 +233,7 @@ export class Run {
 
   /** From here on, the loss of the primary is an outage. A failure only makes alerts fire at another time. */
   async #holdForRebuild(): Promise<void> {
-    const { member, context } = this.#host;
+    const { member, context } = this.#local;
     try {
       await this.#operation.save({ hold: holdFor('replica rebuild') });
       const [row] = await member.sql({ timeoutMs: DATA_SIZE_MS }, (query) => query(DATA_SIZE));
@@ -246,13 +246,13 @@ export class Run {
 
   async #orInterrupted(work: Promise<void>): Promise<void> {
     await work.catch((error: unknown) => {
-      throw new Refusal(RESTORE_ERRORS.interrupted({ member: this.#host.context.name, detail: reasonOf(error) }));
+      throw new Refusal(RESTORE_ERRORS.interrupted({ member: this.#local.context.name, detail: reasonOf(error) }));
     });
   }
 
   async #notes(): Promise<Journal['notes']> {
     const { notes } = this.#journal;
-    const view = await readView(this.#host).catch(() => undefined);
+    const view = await readView(this.#local).catch(() => undefined);
     const note = alonePermission(view) && oneCopyNote(view?.config.value);
     return note === undefined ? notes : [...(notes ?? []), note];
   }
@@ -262,13 +262,13 @@ export class Run {
   }
 
   async #keptDir(): Promise<string | null> {
-    const dir = parked(this.#host.dataDir, keptLabelOf(this.#journal.id));
+    const dir = parked(this.#local.dataDir, keptLabelOf(this.#journal.id));
     return this.#journal.overwritten === undefined && (await exists(dir)) ? dir : null;
   }
 
   async #update(change: Partial<Journal>): Promise<void> {
     const journal = { ...this.#journal, ...change };
-    await writeRecord(this.#host, 'journal', journal);
+    await writeRecord(this.#local, 'journal', journal);
     this.#journal = journal;
   }
 }

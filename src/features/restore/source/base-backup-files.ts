@@ -8,7 +8,7 @@ import { linksOf } from '../../../postgres/access/data/linked-directories.ts';
 import { sizeUpTo } from '../../../postgres/access/data/relocate.ts';
 import { programFailure } from '../../../system/run-program.ts';
 import { exists, readIfPresent } from '../../../system/write-file.ts';
-import { hasSucceeded, type Host, runAsPostgres } from '../../copies/host.ts';
+import { hasSucceeded, type Instance, runAsPostgres } from '../../copies/instance.ts';
 import type { CatalogBackup, Tablespace } from '../plan/catalog.ts';
 
 const ARCHIVE = /^(base|pg_wal|\d+)\.tar(\.gz|\.zst|\.lz4)?$/;
@@ -26,10 +26,10 @@ export function tarArguments(file: string): readonly string[] {
 }
 
 /** Throws an Error that says what is wrong with the directory. */
-export async function describeBaseBackup(host: Host, dir: string): Promise<CatalogBackup> {
+export async function describeBaseBackup(local: Instance, dir: string): Promise<CatalogBackup> {
   const tarFiles = await tarFilesIn(dir);
   const base = tarFiles.get('base');
-  const label = base === undefined ? await plainLabel(dir) : await fileInTar(host, base, 'backup_label');
+  const label = base === undefined ? await plainLabel(dir) : await fileInTar(local, base, 'backup_label');
   const { startLsn, timeline } = startOf(label);
   const manifest = await readManifest(join(dir, 'backup_manifest'));
   return {
@@ -58,18 +58,18 @@ async function plainLabel(dir: string): Promise<string> {
 }
 
 /** Both files that are read this way come first in the archive. */
-async function fileInTar(host: Host, file: string, name: string): Promise<string> {
+async function fileInTar(local: Instance, file: string, name: string): Promise<string> {
   const args = [...tarArguments(file), '--to-stdout', '--occurrence=1', name];
-  const result = await runAsPostgres(host, { program: 'tar', args }, READ_MS);
+  const result = await runAsPostgres(local, { program: 'tar', args }, READ_MS);
   if (!hasSucceeded(result) && result.stdout === '') throw new Error(programFailure('tar', result));
   return result.stdout;
 }
 
-export async function baseBackupTablespaces(host: Host, dir: string): Promise<readonly Tablespace[]> {
+export async function baseBackupTablespaces(local: Instance, dir: string): Promise<readonly Tablespace[]> {
   const tarFiles = await tarFilesIn(dir);
   const base = tarFiles.get('base');
   if (base === undefined || ![...tarFiles.keys()].some((name) => /^\d/.test(name))) return [];
-  const map = await fileInTar(host, base, 'tablespace_map');
+  const map = await fileInTar(local, base, 'tablespace_map');
   return [...map.matchAll(/^(\d+) (.+)$/gm)].map(([, oid = '', path = '']) => ({
     oid,
     path: path.replaceAll(/\\(.)/g, '$1'),

@@ -7,38 +7,44 @@ import { segmentName, segmentsOf } from '../../../postgres/access/formats/wal-se
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure, shellTest } from '../../../system/run-program.ts';
 import { exists } from '../../../system/write-file.ts';
-import { configuredParameter, hasSucceeded, type Host, postgresProgram, runAsPostgres } from '../../copies/host.ts';
+import {
+  configuredParameter,
+  hasSucceeded,
+  type Instance,
+  postgresProgram,
+  runAsPostgres,
+} from '../../copies/instance.ts';
 import { timelineOf } from '../../repository/archive-index.ts';
 import type { Catalog, CatalogBackup } from '../plan/catalog.ts';
 import { baseBackupTablespaces, describeBaseBackup, tarArguments, tarFilesIn } from './base-backup-files.ts';
 import type { BackupSource, Destination } from './source.ts';
 import { copyCommand, newestSegmentIn, readWalDirectory, segmentHeader } from './wal-directory.ts';
 
-export function baseBackupSource(host: Host, dir: string, archive: string): BackupSource {
-  const member = host.context.name;
+export function baseBackupSource(local: Instance, dir: string, archive: string): BackupSource {
+  const member = local.context.name;
   return {
     description: `pg_basebackup in ${dir}, WAL archive ${archive}`,
-    isOwnArchive: namesDirectory(configuredParameter(host, 'archive_command'), archive),
+    isOwnArchive: namesDirectory(configuredParameter(local, 'archive_command'), archive),
     async catalog() {
-      const backup = await describeBaseBackup(host, dir).catch((error: unknown) => {
+      const backup = await describeBaseBackup(local, dir).catch((error: unknown) => {
         throw new Refusal(RESTORE_ERRORS.notBaseBackup({ dir, member, reason: reasonOf(error) }));
       });
-      return catalogOf(host, backup, archive).catch((error: unknown) => {
+      return catalogOf(local, backup, archive).catch((error: unknown) => {
         throw new Refusal(RESTORE_ERRORS.archiveUnreadable({ dir: archive, member, reason: reasonOf(error) }));
       });
     },
-    extract: (_, to) => extract({ ...host, signal: to.signal }, dir, to),
-    tablespaces: () => baseBackupTablespaces(host, dir),
+    extract: (_, to) => extract({ ...local, signal: to.signal }, dir, to),
+    tablespaces: () => baseBackupTablespaces(local, dir),
     restoreCommand: () => copyCommand(archive),
   };
 }
 
-async function catalogOf(host: Host, backup: CatalogBackup, archive: string): Promise<Catalog> {
+async function catalogOf(local: Instance, backup: CatalogBackup, archive: string): Promise<Catalog> {
   const newest = await newestSegmentIn(archive);
   if (newest === undefined) throw new Error('it has no uncompressed WAL segments');
   const path = join(archive, newest);
   const header = await segmentHeader(path);
-  const isReadable = hasSucceeded(await runAsPostgres(host, shellTest('-r', path), 10_000));
+  const isReadable = hasSucceeded(await runAsPostgres(local, shellTest('-r', path), 10_000));
   if (header === undefined || !isReadable) throw new Error(`${newest} cannot be read as a WAL segment`);
   const { systemId, segmentBytes } = header;
   const first = segmentName(backup.timeline, backup.startLsn, segmentBytes);
@@ -59,9 +65,9 @@ async function catalogOf(host: Host, backup: CatalogBackup, archive: string): Pr
   };
 }
 
-async function extract(host: Host, dir: string, { dataDir, tablespaces }: Destination): Promise<void> {
+async function extract(local: Instance, dir: string, { dataDir, tablespaces }: Destination): Promise<void> {
   const run = async (program: string, args: readonly string[]): Promise<void> => {
-    const result = await runAsPostgres(host, { program, args, fills: dataDir });
+    const result = await runAsPostgres(local, { program, args, fills: dataDir });
     if (!hasSucceeded(result))
       throw new Refusal(RESTORE_ERRORS.backupDamaged({ backup: dir, detail: programFailure(program, result) }));
   };
@@ -76,10 +82,10 @@ async function extract(host: Host, dir: string, { dataDir, tablespaces }: Destin
     await rm(join(dataDir, 'pg_tblspc', oid), { force: true });
     await symlink(path, join(dataDir, 'pg_tblspc', oid));
   }
-  const [manifest, verify] = [join(dir, 'backup_manifest'), postgresProgram(host, 'pg_verifybackup')];
+  const [manifest, verify] = [join(dir, 'backup_manifest'), postgresProgram(local, 'pg_verifybackup')];
   if ((await exists(manifest)) && (await exists(verify)))
     await run(verify, ['--no-parse-wal', '--exit-on-error', `--manifest-path=${manifest}`, dataDir]);
-  await run(postgresProgram(host, 'initdb'), ['--sync-only', `--pgdata=${dataDir}`]);
+  await run(postgresProgram(local, 'initdb'), ['--sync-only', `--pgdata=${dataDir}`]);
 }
 
 /** Whether a shell command has this directory, or a path in it, as an argument. */

@@ -2,18 +2,18 @@
 import { RecordUnavailable } from '../../../client/record/record-store.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
-import { type Host, QUEUE_MS } from '../../copies/host.ts';
+import { type Instance, QUEUE_MS } from '../../copies/instance.ts';
 import type { RestoreRequest } from '../request.ts';
 
 /** The other cluster whose repository is read, if any. */
-function sourceOf({ context }: Host, request: RestoreRequest | undefined): string | undefined {
+function sourceOf({ context }: Instance, request: RestoreRequest | undefined): string | undefined {
   const isOther = request?.from_basebackup === undefined && request?.from_cluster !== context.scope;
   return isOther ? request?.from_cluster : undefined;
 }
 
 /** For the plan. `origin` is what this etcd has under the source's name. */
-export function registrationWarning(host: Host, request: RestoreRequest, origin: ClusterView): string | undefined {
-  const source = sourceOf(host, request);
+export function registrationWarning(local: Instance, request: RestoreRequest, origin: ClusterView): string | undefined {
+  const source = sourceOf(local, request);
   if (source === undefined) return undefined;
   if (origin.initialize.value === undefined) return warning(source, 'it is not in this etcd');
   const patroni = origin.members.find(({ data }) => data.kornak === undefined);
@@ -26,14 +26,14 @@ function warning(source: string, reason: string): string {
 
 /** Runs `work` under an operation record in the source cluster, if that is possible. Its operators can cancel it. */
 export async function registeredWithSource<Result>(
-  host: Host,
+  local: Instance,
   request: RestoreRequest | undefined,
   progress: (now: TaskProgress) => void,
-  work: (host: Host) => Promise<Result>,
+  work: (local: Instance) => Promise<Result>,
 ): Promise<Result> {
-  const { context, signal } = host;
-  const source = sourceOf(host, request);
-  if (source === undefined || (await context.dcs.read(source)).view.initialize.value === undefined) return work(host);
+  const { context, signal } = local;
+  const source = sourceOf(local, request);
+  if (source === undefined || (await context.dcs.read(source)).view.initialize.value === undefined) return work(local);
   const started = await context.dcs
     .operations(source)
     .start(
@@ -44,12 +44,12 @@ export async function registeredWithSource<Result>(
         signal,
         onChange: (record) => record.is_queued && record.progress && progress(record.progress),
       },
-      (operation) => work({ ...host, signal: AbortSignal.any([signal, operation.signal]) }),
+      (operation) => work({ ...local, signal: AbortSignal.any([signal, operation.signal]) }),
     )
     .catch((error: unknown) => {
       // This cluster's etcd user may only be allowed to read the source's keys.
       if (!(error instanceof RecordUnavailable)) throw error;
       context.publish({ kind: 'restore.unregistered', level: 'WARNING', text: warning(source, error.message) });
     });
-  return started ? started.result : work(host);
+  return started ? started.result : work(local);
 }

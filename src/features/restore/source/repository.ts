@@ -22,7 +22,7 @@ import { type Repository, writeRepository } from '../../repository/pgbackrest/re
 import { assertSupports, checkProgram } from '../../repository/pgbackrest/run.ts';
 import { type ArchiveGap, type BackupStatus, STATUS_ENDPOINT } from '../../repository/status.ts';
 import { spoolIn } from '../../copies/places.ts';
-import { BULK_MS, type Host, within } from '../../copies/host.ts';
+import { BULK_MS, type Instance, within } from '../../copies/instance.ts';
 import { archiveMovesFor } from '../archive-move.ts';
 import type { Catalog } from '../plan/catalog.ts';
 import { namedBackup, type RestoreRequest } from '../request.ts';
@@ -62,40 +62,40 @@ interface Readable {
 
 type Probe = Readable | { readonly name: RepositoryName; readonly problem: Problem };
 
-function repositoriesFor({ context }: Host, cluster = context.scope, config: JsonRecord = {}): readonly Wanted[] {
+function repositoriesFor({ context }: Instance, cluster = context.scope, config: JsonRecord = {}): readonly Wanted[] {
   const found = settingsFor(context.sources(), cluster === context.scope ? undefined : config);
   const all = repositoriesOf(found.readOnly === undefined ? found : { ...found.readOnly, stanza: found.stanza });
   return all.map(([name, settings]) => ({ cluster, name, settings, isPaired: all.length > 1 }));
 }
 
-function archivesOf(host: Host): readonly Wanted[] {
-  return repositoriesFor(host).filter(({ settings }) => !settings.isReadOnly);
+function archivesOf(local: Instance): readonly Wanted[] {
+  return repositoriesFor(local).filter(({ settings }) => !settings.isReadOnly);
 }
 
-function isOwn(host: Host, wanted: Wanted): boolean {
-  return archivesOf(host).map(descriptionOf).includes(descriptionOf(wanted));
+function isOwn(local: Instance, wanted: Wanted): boolean {
+  return archivesOf(local).map(descriptionOf).includes(descriptionOf(wanted));
 }
 
 /** `origin` is what etcd has of `cluster`. */
 export async function repositorySource(
-  host: Host,
+  local: Instance,
   cluster: string,
   origin: ClusterView,
   request: Partial<RestoreRequest>,
 ): Promise<BackupSource> {
   const isLost = origin.initialize.value === undefined;
-  const all = repositoriesFor(host, cluster, origin.config.raw).map((each) => ({ ...each, isLost }));
+  const all = repositoriesFor(local, cluster, origin.config.raw).map((each) => ({ ...each, isLost }));
   const named = all.find(({ name }) => name === (request.repo ?? 'first'));
   if (named === undefined) throw new Refusal(BACKUP_ERRORS[all.length === 0 ? 'notConfigured' : 'noSecond']());
   const chosen = all.filter(({ name }) => name === (request.repo ?? name)).map(({ settings }) => settings);
   assertOneBucket(chosen, request.repo_time);
   const other = all.find((each) => each !== named);
-  if (other === undefined) return singleSource(host, named, request);
-  const isOwnArchive = all.some((each) => isOwn(host, each));
+  if (other === undefined) return singleSource(local, named, request);
+  const isOwnArchive = all.some((each) => isOwn(local, each));
   if (request.repo === undefined)
-    return { ...(await eitherSource(host, all, request, origin.initialize.value)), isOwnArchive };
-  const source = { ...(await singleSource(host, named, request)), isOwnArchive };
-  const found = request.inspect === true ? undefined : await probe(host, other, { ...request, repo_time: undefined });
+    return { ...(await eitherSource(local, all, request, origin.initialize.value)), isOwnArchive };
+  const source = { ...(await singleSource(local, named, request)), isOwnArchive };
+  const found = request.inspect === true ? undefined : await probe(local, other, { ...request, repo_time: undefined });
   return found !== undefined && 'source' in found ? withTimelinesOf(source, found.source) : source;
 }
 
@@ -111,12 +111,12 @@ export function assertOneBucket(repositories: readonly BackupSettings[], time: s
 }
 
 async function eitherSource(
-  host: Host,
+  local: Instance,
   all: readonly Wanted[],
   request: Partial<RestoreRequest>,
   clusterId: string | undefined,
 ): Promise<BackupSource> {
-  const probes = await Promise.all(all.map((each) => probe(host, each, request)));
+  const probes = await Promise.all(all.map((each) => probe(local, each, request)));
   const readable = probes.filter((each) => 'source' in each);
   assertOneBackup(
     readable.map(({ database }) => database),
@@ -138,7 +138,7 @@ async function eitherSource(
       hint: joined('hint'),
     });
   }
-  if (other !== undefined) return combinedSource(one.source, other.source, chainIn(host, purposeOf(request)));
+  if (other !== undefined) return combinedSource(one.source, other.source, chainIn(local, purposeOf(request)));
   if (request.target?.kind === 'latest' && request.inspect !== true) assertNothingHidden(probes, one.name);
   // The end of a backup needs nothing from a repository that was read and lacks that backup.
   const matters = (each: Probe): boolean => 'problem' in each || request.target?.kind !== 'backup';
@@ -159,13 +159,13 @@ function skippedNote(skipped: Probe): string {
     : `The ${skipped.name} repository is left out, because it holds another cluster or major version (system identifier ${skipped.database.systemId}).`;
 }
 
-async function probe(host: Host, wanted: Wanted, request: Partial<RestoreRequest>): Promise<Probe> {
+async function probe(local: Instance, wanted: Wanted, request: Partial<RestoreRequest>): Promise<Probe> {
   const { name } = wanted;
   try {
-    const source = await singleSource(host, wanted, request);
-    return { name, source, database: databaseFor(await readInfo(source.repository, within(host, PROBE_MS)), request) };
+    const source = await singleSource(local, wanted, request);
+    return { name, source, database: databaseFor(await readInfo(source.repository, within(local, PROBE_MS)), request) };
   } catch (error) {
-    if (!(error instanceof KornakError) || host.signal.aborted) throw error;
+    if (!(error instanceof KornakError) || local.signal.aborted) throw error;
     return { name, problem: error.problem };
   }
 }
@@ -174,7 +174,7 @@ function purposeOf({ inspect }: Partial<RestoreRequest>): string {
   return inspect === true ? 'inspect' : 'restore';
 }
 
-function chainIn({ context, member }: Host, purpose: string): Chain {
+function chainIn({ context, member }: Instance, purpose: string): Chain {
   return async (commands) => {
     const path = join(context.dir, `${purpose}-wal`);
     await writeFileIfChanged({ path, mode: 0o600, owner: member.runAs }, chainScript(commands));
@@ -183,31 +183,31 @@ function chainIn({ context, member }: Host, purpose: string): Chain {
 }
 
 /** Fetches WAL for the data in `dir`, whichever system identifier it has. Throws KornakError if no repository is usable. */
-export async function ownRestoreCommand(host: Host, dir: string): Promise<string> {
-  const all = archivesOf(host);
-  const probes = all.length > 1 ? await Promise.all(all.map((each) => probe(host, each, {}))) : [];
+export async function ownRestoreCommand(local: Instance, dir: string): Promise<string> {
+  const all = archivesOf(local);
+  const probes = all.length > 1 ? await Promise.all(all.map((each) => probe(local, each, {}))) : [];
   const [one, other] = probes.filter((each) => 'source' in each).map(({ source }) => source);
   if (one !== undefined)
-    return (other === undefined ? one : combinedSource(one, other, chainIn(host, 'undo'))).restoreCommand(dir);
+    return (other === undefined ? one : combinedSource(one, other, chainIn(local, 'undo'))).restoreCommand(dir);
   if (all[0] === undefined) throw new Refusal(BACKUP_ERRORS.notConfigured());
-  return (await singleSource(host, all[0], {})).restoreCommand(dir);
+  return (await singleSource(local, all[0], {})).restoreCommand(dir);
 }
 
 async function singleSource(
-  host: Host,
+  local: Instance,
   wanted: Wanted,
   request: Partial<RestoreRequest>,
 ): Promise<BackupSource & { readonly repository: Repository }> {
-  const { binaries } = host;
+  const { binaries } = local;
   const { name, isPaired } = wanted;
-  const configured = await openRepository(host, wanted);
-  const version = await checkProgram(configured, binaries.majorVersion, within(host, READ_MS));
+  const configured = await openRepository(local, wanted);
+  const version = await checkProgram(configured, binaries.majorVersion, within(local, READ_MS));
   assertSupports(version, wanted.settings.repository);
   const isSearched = isBucket(wanted.settings) && (request.repo_time !== undefined || wanted.isLost === true);
   const repository: LocatedRepository = isSearched
-    ? await locateInBucket(configured, request.repo_time, within(host, READ_MS))
+    ? await locateInBucket(configured, request.repo_time, within(local, READ_MS))
     : configured;
-  const isOwnArchive = isOwn(host, wanted);
+  const isOwnArchive = isOwn(local, wanted);
   const spoolOf = (dataDir: string): string => join(spoolIn(dataDir), name === 'first' ? '' : name);
   let opened: OpenArchive | undefined;
   return {
@@ -217,20 +217,20 @@ async function singleSource(
     notes: repository.notes ?? [],
     archiveMoves: isSearched && isOwnArchive ? archiveMovesFor(wanted.settings, repository.subdirectory, request) : [],
     async catalog(timeline) {
-      opened ??= await openArchive(host, wanted, repository, request);
-      return catalogFrom(await opened.wal.read(timeline, within(host, READING_MS)), opened.status);
+      opened ??= await openArchive(local, wanted, repository, request);
+      return catalogFrom(await opened.wal.read(timeline, within(local, READING_MS)), opened.status);
     },
     async tablespaces({ label }) {
-      const { tablespaceOids, tablespacePaths } = await readBackup(repository, label, within(host, READ_MS));
+      const { tablespaceOids, tablespacePaths } = await readBackup(repository, label, within(local, READ_MS));
       return tablespaceOids.map((oid, index) => ({ oid: String(oid), path: tablespacePaths?.[index] ?? '' }));
     },
     extract: ({ label }, to) =>
-      restoreFiles({ ...repository, version }, label, to, within({ ...host, signal: to.signal }, BULK_MS)),
+      restoreFiles({ ...repository, version }, label, to, within({ ...local, signal: to.signal }, BULK_MS)),
     restoreCommand(dataDir, until) {
       const prefetch = until === undefined ? undefined : { until, spoolDir: spoolOf(dataDir) };
       const command = restoreCommandFor(repository, dataDir, prefetch);
       // The further options could make the command longer than PostgreSQL allows.
-      return isSearched ? chainIn(host, `${purposeOf(request)}-${name}`)([command]) : command;
+      return isSearched ? chainIn(local, `${purposeOf(request)}-${name}`)([command]) : command;
     },
   };
 }
@@ -241,22 +241,22 @@ interface OpenArchive {
 }
 
 async function openArchive(
-  host: Host,
+  local: Instance,
   { cluster, name }: Wanted,
   repository: Repository,
   request: Partial<RestoreRequest>,
 ): Promise<OpenArchive> {
   const [stanza, both] = await Promise.all([
-    readInfo(repository, within(host, READ_MS)),
+    readInfo(repository, within(local, READ_MS)),
     // What the cluster knows of damage and gaps is about the present files.
-    cluster === host.context.scope && request.repo_time === undefined ? backupStatus(host) : undefined,
+    cluster === local.context.scope && request.repo_time === undefined ? backupStatus(local) : undefined,
   ]);
   const info = databaseFor(stanza, request);
   const own = name === 'first' ? both : both?.second;
   const status = info.successorId === undefined ? own : undefined;
   const archive = archiveOf(repository, info);
-  const root = await archive.list('', within(host, READING_MS));
-  const need = { ...request, known: status?.listing, lastSegment: host.drill?.lastSegment };
+  const root = await archive.list('', within(local, READING_MS));
+  const need = { ...request, known: status?.listing, lastSegment: local.drill?.lastSegment };
   return { wal: new NeededWal(archive, info, root, need), status };
 }
 
@@ -271,9 +271,9 @@ export function databaseFor(current: StanzaInfo, request: Partial<RestoreRequest
 }
 
 /** Describes the stanza that this cluster archives into, if it belongs to this system identifier. Throws if it cannot be read. */
-export async function ownStanzaOf(host: Host, systemId: string): Promise<string | undefined> {
-  for (const wanted of archivesOf(host)) {
-    const info = await readInfo(await openRepository(host, wanted), within(host, READ_MS)).catch((error: unknown) => {
+export async function ownStanzaOf(local: Instance, systemId: string): Promise<string | undefined> {
+  for (const wanted of archivesOf(local)) {
+    const info = await readInfo(await openRepository(local, wanted), within(local, READ_MS)).catch((error: unknown) => {
       if (error instanceof KornakError && error.problem.code === BACKUP_ERRORS.noStanza.code) return undefined;
       throw error;
     });
@@ -282,14 +282,14 @@ export async function ownStanzaOf(host: Host, systemId: string): Promise<string 
   return undefined;
 }
 
-function openRepository(host: Host, { settings, cluster, name }: Wanted): Promise<Repository> {
+function openRepository(local: Instance, { settings, cluster, name }: Wanted): Promise<Repository> {
   const stanza = stanzaOf(settings, cluster);
-  const dir = join(host.context.dir, `pgbackrest-${stanza}${name === 'first' ? '' : `.${name}`}`);
-  const processes = Math.max(settings.processes, host.minProcesses ?? 0);
+  const dir = join(local.context.dir, `pgbackrest-${stanza}${name === 'first' ? '' : `.${name}`}`);
+  const processes = Math.max(settings.processes, local.minProcesses ?? 0);
   return writeRepository(
     { settings: { ...settings, processes }, stanza, dir },
-    host.member.runAs,
-    within(host, READ_MS),
+    local.member.runAs,
+    within(local, READ_MS),
   );
 }
 
@@ -298,7 +298,7 @@ function descriptionOf({ settings, cluster }: Wanted): string {
 }
 
 /** As far as the backup feature on this member knows. A restore must not depend on its answer. */
-async function backupStatus({ context }: Host): Promise<BackupStatus | undefined> {
+async function backupStatus({ context }: Instance): Promise<BackupStatus | undefined> {
   const self = context.cluster().view?.members.find(({ name }) => name === context.name);
   const call = { ...STATUS_ENDPOINT, budgetMs: STATUS_MS };
   return self && (await callFeature(context, self, call).catch(() => undefined));

@@ -72,14 +72,14 @@ export function withLocalFallback(restoreCommand: string, walDir: string): strin
 
 /** Adds the WAL that a member has and the archive lacks. Recycled segments and other clusters' WAL do not count. */
 export async function withLocalWal(catalog: Catalog, walDir: string): Promise<Catalog> {
-  const local = await readWalDirectory(walDir, catalog.segmentBytes).catch(() => undefined);
-  if (local === undefined) return catalog;
+  const inPgWal = await readWalDirectory(walDir, catalog.segmentBytes).catch(() => undefined);
+  if (inPgWal === undefined) return catalog;
   const segments = new Map(catalog.segments);
-  for (const [name, storedMs] of local.segments) {
+  for (const [name, storedMs] of inPgWal.segments) {
     const header = segments.has(name) ? undefined : await segmentHeader(join(walDir, name));
     if (header?.systemId !== catalog.systemId) continue;
     if (segmentName(timelineOf(name), header.address, catalog.segmentBytes) === name) segments.set(name, storedMs);
   }
-  const historyTimes = [...catalog.historyTimes, ...local.historyTimes];
-  return { ...catalog, segments, historyTimes, histories: new Map([...local.histories, ...catalog.histories]) };
+  const historyTimes = [...catalog.historyTimes, ...inPgWal.historyTimes];
+  return { ...catalog, segments, historyTimes, histories: new Map([...inPgWal.histories, ...catalog.histories]) };
 }

@@ -2,7 +2,7 @@
 // version dumps them as ordinary options, and then refuses its own dump. `pg_upgrade --check` does not notice that.
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type Hosts, runTool, withMemberLogin } from '../data/programs.ts';
+import { type Instances, runTool, withMemberLogin } from '../data/programs.ts';
 import { inEachDatabase } from './facts.ts';
 
 /** `pg_dump --table` leaves out the relations of an extension, and reads the name in the database's encoding. */
@@ -15,7 +15,7 @@ ORDER BY attrelid LIMIT 1`;
 const DUMP = ['--schema-only', '--no-comments', '--no-password', '--lock-wait-timeout=60000'];
 
 /** Has the new version dump one relation with such an option. Throws Refusal if the dump sets it. */
-export async function checkColumnOptions({ old, next }: Hosts): Promise<void> {
+export async function checkColumnOptions({ old, next }: Instances): Promise<void> {
   const [sample] = await inEachDatabase<{ name: string }>(old, SAMPLE);
   if (sample === undefined) return;
   const { stdout } = await withMemberLogin(old, (env) =>

@@ -1,7 +1,7 @@
 // What the running primary says about its databases.
-import type { Host } from '../../copies/host.ts';
+import type { Instance } from '../../copies/instance.ts';
 import { librariesIn } from '../../copies/server-settings.ts';
-import type { Site } from '../journal.ts';
+import type { UpgradingMember } from '../journal.ts';
 import { readReplication, type Replication } from '../data/replication.ts';
 import type { Template } from '../protocol.ts';
 import { type TextFacts, textFactsSql } from './text-support.ts';
@@ -76,12 +76,12 @@ interface DatabaseRow extends Pick<Facts, 'extensions' | 'libraries' | 'earlyTab
   readonly bytes: number;
 }
 
-export async function readFacts(site: Host): Promise<Facts> {
-  const server = await site.member.sql({ timeoutMs: SQL_MS, signal: site.signal }, async (query) => ({
+export async function readFacts(local: Instance): Promise<Facts> {
+  const server = await local.member.sql({ timeoutMs: SQL_MS, signal: local.signal }, async (query) => ({
     ...((await query(SERVER))[0] as unknown as Facts),
     ...(await readReplication(query)),
   }));
-  const rows = await inEachDatabase<DatabaseRow>(site, DATABASE);
+  const rows = await inEachDatabase<DatabaseRow>(local, DATABASE);
   const plugins = server.slots.flatMap(({ plugin }) => plugin ?? []);
   const largest = rows
     .map(({ relations }) => relations)
@@ -91,7 +91,7 @@ export async function readFacts(site: Host): Promise<Facts> {
     ...server,
     template: { ...server.template, locked_relations: largest.reduce((sum, count) => sum + count, 0) },
     locksNeeded: largest[0] ?? 0,
-    text: await inEachDatabase<TextFacts>(site, textFactsSql(site.binaries.majorVersion)),
+    text: await inEachDatabase<TextFacts>(local, textFactsSql(local.binaries.majorVersion)),
     extensions: [...new Set(rows.flatMap(({ extensions }) => extensions))],
     libraries: [
       ...new Set([...rows.flatMap(({ libraries }) => libraries), ...plugins, ...server.libraries.flatMap(librariesIn)]),
@@ -104,7 +104,7 @@ export async function readFacts(site: Host): Promise<Facts> {
 
 /** The caller states the type of the rows. */
 export async function inEachDatabase<Row>(
-  { member, signal }: Site,
+  { member, signal }: UpgradingMember,
   statement: string,
 ): Promise<readonly (Row & { readonly database: string })[]> {
   const options = { timeoutMs: SQL_MS, signal };

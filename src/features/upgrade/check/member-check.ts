@@ -15,11 +15,11 @@ import { checkProgram } from '../../repository/pgbackrest/run.ts';
 import { featureProblem } from '../../host/problem-of.ts';
 import { linksIn, versionDirectoryIn, whyNotRenamable } from '../../copies/places.ts';
 import { librariesIn, refusedSettings } from '../../copies/server-settings.ts';
-import { type Host, within } from '../../copies/host.ts';
+import { type Instance, within } from '../../copies/instance.ts';
 import { settingsFor } from '../../repository/settings.ts';
 import { tryMove } from '../data/debian.ts';
 import { outsideDirectories, placesOf } from '../data/directories.ts';
-import { type Hosts, hostsFor, runTool } from '../data/programs.ts';
+import { type Instances, instancesFor, runTool } from '../data/programs.ts';
 import { closeWorkshop, NO_ARCHIVE, stopServer, Workshop } from '../data/workshop.ts';
 import { readJournal } from '../journal.ts';
 import type { MemberReport, StepOf } from '../protocol.ts';
@@ -42,7 +42,7 @@ const LOCAL = `SELECT current_setting('recovery_min_apply_delay') <> '0' AS is_d
   ARRAY(SELECT slot_name::text FROM pg_replication_slots s JOIN pg_stat_replication r ON r.pid = s.active_pid
     WHERE pg_is_in_recovery() AND slot_type = 'logical') AS slots`;
 
-export async function checkMember(old: Host, check: Check, trial?: Trial): Promise<MemberReport> {
+export async function checkMember(old: Instance, check: Check, trial?: Trial): Promise<MemberReport> {
   const { name: member } = old.context;
   if ((await readJournal(old)) !== undefined) {
     const reason = `${member} still has the files of an earlier upgrade`;
@@ -52,12 +52,12 @@ export async function checkMember(old: Host, check: Check, trial?: Trial): Promi
     };
   }
   const [row] = await old.member.sql({ timeoutMs: ASK_MS }, (query) => query(LOCAL));
-  const local = row as { is_delayed: boolean; has_checksums: boolean; libraries: string; slots: string[] };
+  const server = row as { is_delayed: boolean; has_checksums: boolean; libraries: string; slots: string[] };
   const space = await spaceFor(old, check);
   const obstacles = [...(await layoutObstacles(old, check)), ...spaceObstacles(space)];
   const problems = [
     ...obstacles.map(([reason, remedy]) => UPGRADE_ERRORS.layout({ member, reason, remedy })),
-    ...local.slots.map((slot) => UPGRADE_ERRORS.slot({ slot, reason: `it reads from the replica ${member}` })),
+    ...server.slots.map((slot) => UPGRADE_ERRORS.slot({ slot, reason: `it reads from the replica ${member}` })),
     ...(await backupProblems(old, check.to)),
   ];
   const { paths, kept } = await ownFilesIn(old.dataDir);
@@ -68,12 +68,12 @@ export async function checkMember(old: Host, check: Check, trial?: Trial): Promi
         `${path} on ${member} is too large to be configuration. It stays in the old directory, which --finish deletes.`,
     );
   if (space.kind === 'unknown') warnings.push(`${member}: ${space.warning}`);
-  const report = { problems, warnings, is_delayed: local.is_delayed, has_checksums: local.has_checksums };
+  const report = { problems, warnings, is_delayed: server.is_delayed, has_checksums: server.has_checksums };
   try {
-    const hosts = await hostsFor(old, check);
-    const { stdout } = await runTool(hosts.next, 'postgres', { args: ['--version'] });
-    const libraries = [...check.libraries, ...librariesIn(local.libraries)];
-    const tried = obstacles.length === 0 ? await tryNewVersion(hosts, { ...check, libraries }, trial) : NOT_TRIED;
+    const instances = await instancesFor(old, check);
+    const { stdout } = await runTool(instances.next, 'postgres', { args: ['--version'] });
+    const libraries = [...check.libraries, ...librariesIn(server.libraries)];
+    const tried = obstacles.length === 0 ? await tryNewVersion(instances, { ...check, libraries }, trial) : NOT_TRIED;
     problems.push(...tried.problems);
     warnings.push(...tried.warnings);
     return { ...report, text: tried.text, release: /\) (\S+)/.exec(stdout)?.[1] ?? stdout };
@@ -85,7 +85,7 @@ export async function checkMember(old: Host, check: Check, trial?: Trial): Promi
   }
 }
 
-async function layoutObstacles({ dataDir, context }: Host, { to }: Check): Promise<readonly Obstacle[]> {
+async function layoutObstacles({ dataDir, context }: Instance, { to }: Check): Promise<readonly Obstacle[]> {
   const { walHome, tablespaces } = await outsideDirectories(dataDir);
   const found: Obstacle[] = [];
   const leftovers: string[] = [];
@@ -110,7 +110,7 @@ async function layoutObstacles({ dataDir, context }: Host, { to }: Check): Promi
   return [...found, ...leftovers.map((path) => [`${path} exists already`, 'move it away'] as const)];
 }
 
-async function spaceFor({ dataDir }: Host, { bytes, template }: Check): Promise<SpaceVerdict> {
+async function spaceFor({ dataDir }: Instance, { bytes, template }: Check): Promise<SpaceVerdict> {
   const copied = await sizeUpTo(
     ['pg_xact', 'pg_multixact'].map((name) => join(dataDir, name)),
     Infinity,
@@ -130,20 +130,20 @@ function spaceObstacles(space: SpaceVerdict): readonly Obstacle[] {
   return [[`${dir} has ${free} free, and needs ${needed}`, 'free some space']];
 }
 
-async function backupProblems(host: Host, to: number): Promise<readonly Problem[]> {
+async function backupProblems(local: Instance, to: number): Promise<readonly Problem[]> {
   try {
-    const settings = settingsFor(host.context.sources());
+    const settings = settingsFor(local.context.sources());
     if (hasRepository(settings))
-      await checkProgram({ program: settings.program, runAs: host.member.runAs }, to, within(host, ASK_MS));
+      await checkProgram({ program: settings.program, runAs: local.member.runAs }, to, within(local, ASK_MS));
     return [];
   } catch (error) {
     const problem = featureProblem('upgrade', error);
-    return [{ ...problem, message: `${host.context.name}: ${problem.message}` }];
+    return [{ ...problem, message: `${local.context.name}: ${problem.message}` }];
   }
 }
 
-async function tryNewVersion(hosts: Hosts, check: Check, trial: Trial | undefined): Promise<MemberReport> {
-  const { old, next } = hosts;
+async function tryNewVersion(instances: Instances, check: Check, trial: Trial | undefined): Promise<MemberReport> {
+  const { old, next } = instances;
   const about = { member: old.context.name, version: check.to };
   const workshop = await Workshop.open(old, check.template);
   // Some file systems have no hard links.
@@ -151,7 +151,7 @@ async function tryNewVersion(hosts: Hosts, check: Check, trial: Trial | undefine
   await rm(join(workshop.dir, 'link'));
   const newDir = join(workshop.dir, 'new-data');
   await workshop.initdb(next, newDir);
-  const parts = { ...hosts, workshop, newDir };
+  const parts = { ...instances, workshop, newDir };
   const { where, warnings } = await tryMove(old, check.to, join(workshop.dir, 'configuration'));
   const files = await serverFiles(where);
   const options = (more = {}): Promise<string> =>
@@ -181,7 +181,11 @@ async function tryNewVersion(hosts: Hosts, check: Check, trial: Trial | undefine
   return { problems, warnings, text: text.support };
 }
 
-function missingParts(next: Host, workshop: Workshop, { extensions, libraries }: Check): Promise<readonly string[]> {
+function missingParts(
+  next: Instance,
+  workshop: Workshop,
+  { extensions, libraries }: Check,
+): Promise<readonly string[]> {
   return workshop.sql(next, 'template1', async (query) => {
     const absent = await query(
       'SELECT unnest($1::text[]) AS name EXCEPT SELECT name FROM pg_available_extensions ORDER BY 1',
@@ -198,7 +202,7 @@ function missingParts(next: Host, workshop: Workshop, { extensions, libraries }:
 }
 
 /** Creates a slot with each plugin, as the upgrade will. A library that loads may still be refused as an output plugin. */
-function pluginProblems(next: Host, workshop: Workshop, { plugins = [], to }: Check): Promise<readonly Problem[]> {
+function pluginProblems(next: Instance, workshop: Workshop, { plugins = [], to }: Check): Promise<readonly Problem[]> {
   const trial = `SELECT pg_drop_replication_slot((pg_create_logical_replication_slot('kornak_trial', $1)).slot_name)
     WHERE current_setting('wal_level') = 'logical'`;
   return workshop.sql(next, 'template1', async (query) => {

@@ -12,12 +12,12 @@ import { programFailure } from '../../../system/run-program.ts';
 import { copyOwned, ensureDirectory, exists, writeFileIfChanged } from '../../../system/write-file.ts';
 import type { Query } from '../../feature.ts';
 import { adoptConfiguration } from '../../restore/copy/copy-files.ts';
-import { configuredParameter, hasSucceeded, type Host, runAsPostgres } from '../../copies/host.ts';
-import { controlOf, type Hosts } from '../data/programs.ts';
+import { configuredParameter, hasSucceeded, type Instance, runAsPostgres } from '../../copies/instance.ts';
+import { controlOf, type Instances } from '../data/programs.ts';
 import { NO_ARCHIVE, stopServer, type Workshop } from '../data/workshop.ts';
 
 /** An empty, stopped data directory of the new version. */
-export interface TrialParts extends Hosts {
+export interface TrialParts extends Instances {
   readonly workshop: Workshop;
   readonly newDir: string;
 }
@@ -26,7 +26,7 @@ const RESTORE_MS = 30_000;
 /** Besides the second timeline, which a replica asks for first. An archive may have expired the early ones. */
 const RECENT_TIMELINES = 4;
 
-function tlsFiles({ dataDir }: Host, { settings }: ServerFiles): Record<string, string> {
+function tlsFiles({ dataDir }: Instance, { settings }: ServerFiles): Record<string, string> {
   const paths = Object.entries({ ...TLS_FILES, ssl_crl_dir: '' }).flatMap(([name, usual]) => {
     const path = settings.get(name)?.value ?? usual;
     return path === '' ? [] : [[name, resolve(dataDir, path)] as const];
@@ -59,7 +59,7 @@ async function rulesOfOtherRoles({ next: { member }, workshop }: TrialParts): Pr
   return [path];
 }
 
-async function notCarriedOver({ dataDir }: Host, needed: readonly string[]): Promise<readonly string[]> {
+async function notCarriedOver({ dataDir }: Instance, needed: readonly string[]): Promise<readonly string[]> {
   const carried = [...(await ownFilesIn(dataDir)).kept, join(dataDir, 'postgresql.auto.conf')];
   const errors: string[] = [];
   for (const path of needed.filter((each) => each.startsWith(`${dataDir}/`)))
@@ -69,7 +69,7 @@ async function notCarriedOver({ dataDir }: Host, needed: readonly string[]): Pro
 }
 
 /** For a server with the member's pg_ident.conf. After one error in that file, PostgreSQL starts without any mapping. */
-export async function identErrors(next: Host, query: Query, { ident }: ServerFiles): Promise<readonly string[]> {
+export async function identErrors(next: Instance, query: Query, { ident }: ServerFiles): Promise<readonly string[]> {
   // PostgreSQL 14 lacks the view.
   if (next.binaries.majorVersion < 15 || !(await exists(ident))) return [];
   const rows =
@@ -82,13 +82,13 @@ export async function identErrors(next: Host, query: Query, { ident }: ServerFil
 }
 
 /** On the primary, the command is only in the configuration. */
-function ownRestoreCommands(host: Host, { settings }: ServerFiles): readonly string[] {
+function ownRestoreCommands(local: Instance, { settings }: ServerFiles): readonly string[] {
   const name = 'restore_command';
-  const { recoveryConf, byRole } = host.member.config().postgresql;
-  const ours = archivingCommands(backupDirOf(host.member.stateDir))[name];
+  const { recoveryConf, byRole } = local.member.config().postgresql;
+  const ours = archivingCommands(backupDirOf(local.member.stateDir))[name];
   const commands = [
     settings.get(name)?.value,
-    configuredParameter(host, name),
+    configuredParameter(local, name),
     recoveryConf?.[name],
     byRole.replica.parameters?.[name],
   ];
@@ -126,7 +126,7 @@ export async function archiveProblems({ old, newDir }: TrialParts, files: Server
 }
 
 /** Undefined if the command reports that the file is missing. */
-async function tryRestore(host: Host, command: string, cwd: string, name: string): Promise<string | undefined> {
+async function tryRestore(local: Instance, command: string, cwd: string, name: string): Promise<string | undefined> {
   const target = 'pg_wal/RECOVERYHISTORY';
   const values: Readonly<Record<string, string>> = { '%f': name, '%p': target, '%r': '0'.repeat(24), '%%': '%' };
   const input = command.replaceAll(/%[fpr%]/g, (each) => values[each] ?? each);
@@ -139,8 +139,8 @@ async function tryRestore(host: Host, command: string, cwd: string, name: string
     inherits: true,
     endsChildren: true,
   } as const;
-  const result = await runAsPostgres(host, run, RESTORE_MS);
-  host.signal.throwIfAborted();
+  const result = await runAsPostgres(local, run, RESTORE_MS);
+  local.signal.throwIfAborted();
   if (hasSucceeded(result) && (await exists(join(cwd, target)))) return `it returns ${name} of the old version`;
   // PostgreSQL treats these as fatal.
   return result.code === null || result.code > 125

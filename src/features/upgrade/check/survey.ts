@@ -7,7 +7,7 @@ import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { BACKUP_API } from '../../backup/api.ts';
 import { featureProblem } from '../../host/problem-of.ts';
-import { type Host, readView } from '../../copies/host.ts';
+import { type Instance, readView } from '../../copies/instance.ts';
 import { settingsFor } from '../../repository/settings.ts';
 import { ROUTING_API } from '../../routing/api.ts';
 import { checkRepositories } from '../backups.ts';
@@ -15,7 +15,7 @@ import { type PgUpgrade, pgUpgradeCheck } from '../data/pg-upgrade.ts';
 import { originSettings } from '../data/replication.ts';
 import type { TextChanges } from '../../../postgres/jobs/collations/affected.ts';
 import { planIndexes } from '../indexes/plan.ts';
-import type { Site } from '../journal.ts';
+import type { UpgradingMember } from '../journal.ts';
 import { askMember, callOn } from '../peers.ts';
 import type { MemberReport, UpgradePlan, UpgradeRequest } from '../protocol.ts';
 import { checkColumnOptions } from './column-options.ts';
@@ -36,19 +36,19 @@ const CHECK_MS = 600_000;
 const DEFAULT_TIMEOUT_S = 120;
 
 export async function survey(
-  host: Host,
+  local: Instance,
   request: UpgradeRequest & { readonly rehearse?: boolean | undefined },
   progress: (now: TaskProgress) => void,
 ): Promise<Survey> {
-  const { context } = host;
-  const [view, from, { to }] = [await readView(host), host.binaries.majorVersion, request];
+  const { context } = local;
+  const [view, from, { to }] = [await readView(local), local.binaries.majorVersion, request];
   const situation = { view, primary: context.name, from, request };
   const obstacle = firstObstacle(situation);
   if (obstacle !== undefined) throw new Refusal(obstacle);
-  assertPrimary(host);
+  assertPrimary(local);
   progress({ phase: 'checking every member' });
-  const facts = await readFacts(host);
-  const repositories = await checkRepositories(host);
+  const facts = await readFacts(local);
+  const repositories = await checkRepositories(local);
   const warnings = [...repositories.warnings];
   const trial: Trial = async (parts) => {
     const upgrade = { ...parts, settings: originSettings(originLimit(facts, from, to)) };
@@ -57,24 +57,24 @@ export async function survey(
     if (request.rehearse === true) warnings.push(...(await recordRehearsal(upgrade, facts, progress)));
   };
   const reports = await checkMembers(
-    host,
+    local,
     view.members.map(({ name }) => name),
     { request, facts, trial },
   );
-  host.signal.throwIfAborted();
+  local.signal.throwIfAborted();
   const plan = planOf({
     ...situation,
     facts,
     reports,
-    backupAgeMs: await backupAgeMs(host),
+    backupAgeMs: await backupAgeMs(local),
     running: context.operations
       .list()
       .filter(({ state }) => state === 'running')
       .map(({ kind }) => kind),
-    clientTimeoutMs: await clientTimeoutMs(host),
-    rehearsedMs: await rehearsedMs(host, to),
+    clientTimeoutMs: await clientTimeoutMs(local),
+    rehearsedMs: await rehearsedMs(local, to),
   });
-  const { affected, changes, ...indexes } = await planIndexes(host, request, facts, reports.get(context.name));
+  const { affected, changes, ...indexes } = await planIndexes(local, request, facts, reports.get(context.name));
   const problems = [...plan.problems, ...indexes.problems, ...repositories.problems];
   return {
     plan: { ...plan, problems, affected, warnings: [...plan.warnings, ...warnings, ...indexes.warnings] },
@@ -104,7 +104,7 @@ async function recordRehearsal(
   return skipped > 0 ? [`The rehearsal is incomplete: ${skipped} statements of the schema failed in its copy.`] : [];
 }
 
-async function rehearsedMs({ context, binaries }: Host, to: number): Promise<number | undefined> {
+async function rehearsedMs({ context, binaries }: Instance, to: number): Promise<number | undefined> {
   const rehearsal = (await context.keys.read('rehearsal'))?.value ?? {};
   const pgUpgradeMs = countField(rehearsal, 'pg_upgrade_ms');
   if (rehearsal['from'] !== binaries.majorVersion || rehearsal['to'] !== to || pgUpgradeMs === undefined)
@@ -112,7 +112,7 @@ async function rehearsedMs({ context, binaries }: Host, to: number): Promise<num
   return pgUpgradeMs + (countField(rehearsal, 'linking_ms') ?? 0);
 }
 
-export function assertPrimary({ member, context }: Site): void {
+export function assertPrimary({ member, context }: UpgradingMember): void {
   if (member.status()?.isPrimary !== true)
     throw new Refusal(
       UPGRADE_ERRORS.notReady({
@@ -123,7 +123,7 @@ export function assertPrimary({ member, context }: Site): void {
 }
 
 async function checkMembers(
-  host: Host,
+  local: Instance,
   names: readonly string[],
   { request, facts, trial }: { request: UpgradeRequest; facts: Facts; trial: Trial },
 ): Promise<ReadonlyMap<string, MemberReport>> {
@@ -143,7 +143,9 @@ async function checkMembers(
     try {
       return [
         name,
-        await (name === host.context.name ? checkMember(host, check, trial) : askMember(host, name, check, CHECK_MS)),
+        await (name === local.context.name
+          ? checkMember(local, check, trial)
+          : askMember(local, name, check, CHECK_MS)),
       ];
     } catch (error) {
       const reason = `${name} could not be checked: ${featureProblem('upgrade', error).message}`;
@@ -156,19 +158,19 @@ async function checkMembers(
   return new Map(await Promise.all(names.map(reportOf)));
 }
 
-export function hasBackups({ context }: Site): boolean {
+export function hasBackups({ context }: UpgradingMember): boolean {
   return hasRepository(settingsFor(context.sources()));
 }
 
-async function backupAgeMs(host: Host): Promise<number | undefined> {
-  if (!hasBackups(host)) return undefined;
-  const { backups } = await callOn(host, host.context.name, BACKUP_API.list);
+async function backupAgeMs(local: Instance): Promise<number | undefined> {
+  if (!hasBackups(local)) return undefined;
+  const { backups } = await callOn(local, local.context.name, BACKUP_API.list);
   const last = backups.findLast(({ state }) => state === 'ok');
   return last === undefined ? Infinity : Date.now() - Date.parse(last.finished_at);
 }
 
-async function clientTimeoutMs(host: Host): Promise<number | undefined> {
-  const { proxies } = await callOn(host, host.context.name, ROUTING_API.status);
+async function clientTimeoutMs(local: Instance): Promise<number | undefined> {
+  const { proxies } = await callOn(local, local.context.name, ROUTING_API.status);
   const limits = proxies
     .filter(({ kind, state }) => kind === 'pgbouncer' && state !== 'offline')
     .map(({ waitTimeoutSeconds: seconds = DEFAULT_TIMEOUT_S }) => (seconds === 0 ? Infinity : seconds * 1_000));

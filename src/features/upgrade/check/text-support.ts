@@ -2,7 +2,7 @@
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import { literal } from '../../../core/model/sql-quote.ts';
 import type { Query } from '../../feature.ts';
-import type { Host } from '../../copies/host.ts';
+import type { Instance } from '../../copies/instance.ts';
 import type { Workshop } from '../data/workshop.ts';
 import type { Locale, TextNeeds, TextSupport } from '../protocol.ts';
 
@@ -57,7 +57,7 @@ export function textNeeds(databases: readonly TextFacts[]): TextNeeds {
 
 /** Asks the workshop's running server of the new version, and leaves it empty. */
 export async function tryTextNeeds(
-  next: Host,
+  next: Instance,
   workshop: Workshop,
   { locales, files }: TextNeeds,
 ): Promise<{ support: TextSupport; missing: readonly string[] }> {

@@ -10,8 +10,8 @@ import { adoptConfiguration } from '../../restore/copy/copy-files.ts';
 import { applyMove } from '../../copies/exchange.ts';
 import { beforeUpgradeLabel, linksIn, parked, parkedTablespace, versionDirectoryIn } from '../../copies/places.ts';
 import type { Parameters } from '../../copies/server-settings.ts';
-import { hasSucceeded, type Host, readAsPostgres, runAsPostgres } from '../../copies/host.ts';
-import type { Journal, Site } from '../journal.ts';
+import { hasSucceeded, type Instance, readAsPostgres, runAsPostgres } from '../../copies/instance.ts';
+import type { Journal, UpgradingMember } from '../journal.ts';
 import { stepFailure } from './programs.ts';
 import { closeWorkshop } from './workshop.ts';
 import { removeTree } from '../../../system/file-tree.ts';
@@ -34,49 +34,49 @@ export async function outsideDirectories(dataDir: string): Promise<Pick<Journal,
 }
 
 /** Takes the old directory away from the agent and the guard, which would stop the server that pg_upgrade starts in it. */
-export async function parkOld({ dataDir, member }: Site, { to }: Journal): Promise<void> {
+export async function parkOld({ dataDir, member }: UpgradingMember, { to }: Journal): Promise<void> {
   const { oldDir } = placesOf(dataDir, to.major);
   if (!(await exists(oldDir))) await applyMove({ from: dataDir, to: oldDir }, member.runAs);
 }
 
 /** Gives the new directory the configuration in `oldDir` and the `added` settings, and flushes it to disk. */
-export async function completeNew(host: Host, journal: Journal, oldDir: string, added: Parameters): Promise<void> {
-  const { newDir } = placesOf(host.dataDir, journal.to.major);
-  const { member } = host;
+export async function completeNew(local: Instance, journal: Journal, oldDir: string, added: Parameters): Promise<void> {
+  const { newDir } = placesOf(local.dataDir, journal.to.major);
+  const { member } = local;
   for (const name of ['postgresql.conf', 'pg_hba.conf', 'pg_ident.conf']) await removeTree(join(newDir, name));
-  await adoptConfiguration({ ...host, dataDir: oldDir }, newDir, false);
+  await adoptConfiguration({ ...local, dataDir: oldDir }, newDir, false);
   const base = join(newDir, confNamesOf(member.config().postgresql).base);
   const isIncluded = member.config().postgresql.customConf === undefined && (await exists(base));
   const path = isIncluded ? base : join(newDir, 'postgresql.auto.conf');
   for (const [name, value] of Object.entries(added))
     await writeFileIfChanged(
       { path, mode: 0o600, owner: member.runAs },
-      `${(await readAsPostgres(host, path)) ?? ''}\n${confLine(name, value)}\n`,
+      `${(await readAsPostgres(local, path)) ?? ''}\n${confLine(name, value)}\n`,
     );
-  await flushFileSystems(host, [newDir, join(newDir, 'pg_wal'), ...journal.tablespaces]);
+  await flushFileSystems(local, [newDir, join(newDir, 'pg_wal'), ...journal.tablespaces]);
 }
 
-export async function flushFileSystems(host: Host, dirs: readonly string[]): Promise<void> {
+export async function flushFileSystems(local: Instance, dirs: readonly string[]): Promise<void> {
   const args = ['--file-system', '--', ...dirs];
-  const result = await runAsPostgres(host, { program: 'sync', args });
-  if (!hasSucceeded(result)) throw stepFailure(host, programFailure('sync', result));
+  const result = await runAsPostgres(local, { program: 'sync', args });
+  if (!hasSucceeded(result)) throw stepFailure(local, programFailure('sync', result));
 }
 
 /** The old directory is disabled first, and the new one arrives last. */
-export async function switchToNew(site: Site, journal: Journal): Promise<void> {
+export async function switchToNew(local: UpgradingMember, journal: Journal): Promise<void> {
   const {
     dataDir,
     member: { runAs },
-  } = site;
+  } = local;
   const { walHome, to } = journal;
   const { oldDir, newDir } = placesOf(dataDir, to.major);
   if (!(await exists(newDir))) {
     if ((await directoryVersion(dataDir)) === to.major) return;
-    throw stepFailure(site, `the upgraded directory ${newDir} is missing`);
+    throw stepFailure(local, `the upgraded directory ${newDir} is missing`);
   }
   // An interrupted rebuild of the indexes may have left its server running.
-  if (await exists(join(newDir, 'postmaster.pid'))) await closeWorkshop(site, [newDir]);
-  await parkOld(site, journal);
+  if (await exists(join(newDir, 'postmaster.pid'))) await closeWorkshop(local, [newDir]);
+  await parkOld(local, journal);
   await applyMove({ from: join(oldDir, CONTROL), to: join(oldDir, DISABLED_CONTROL) }, runAs);
   if (walHome !== undefined) {
     const wal = placesOf(walHome, to.major);
@@ -89,14 +89,14 @@ export async function switchToNew(site: Site, journal: Journal): Promise<void> {
 }
 
 /** Only before `switchToNew` has begun. */
-export async function revertToOld(site: Site, journal: Journal): Promise<void> {
+export async function revertToOld(local: UpgradingMember, journal: Journal): Promise<void> {
   const {
     dataDir,
     member: { runAs },
-  } = site;
+  } = local;
   const { oldDir, newDir } = placesOf(dataDir, journal.to.major);
-  await closeWorkshop(site, [oldDir, newDir]);
-  await removeNew(site, journal.to.major, journal);
+  await closeWorkshop(local, [oldDir, newDir]);
+  await removeNew(local, journal.to.major, journal);
   if (journal.stage === 'prepared' || !(await exists(oldDir))) return;
   if (!(await exists(join(oldDir, CONTROL))))
     await applyMove({ from: join(oldDir, DISABLED_CONTROL), to: join(oldDir, CONTROL) }, runAs);
@@ -104,7 +104,7 @@ export async function revertToOld(site: Site, journal: Journal): Promise<void> {
 }
 
 export async function removeNew(
-  { dataDir }: Site,
+  { dataDir }: UpgradingMember,
   major: number,
   { walHome, tablespaces }: Pick<Journal, 'tablespaces' | 'walHome'>,
 ): Promise<void> {
@@ -114,7 +114,10 @@ export async function removeNew(
 }
 
 /** After an undo or a restore, the old version's subdirectory of a tablespace belongs to the member's data again. */
-export async function removeOld({ dataDir }: Site, { from, to, walHome, tablespaces }: Journal): Promise<void> {
+export async function removeOld(
+  { dataDir }: UpgradingMember,
+  { from, to, walHome, tablespaces }: Journal,
+): Promise<void> {
   if ((await directoryVersion(dataDir)) === to.major) await removeVersion(tablespaces, from.major);
   for (const each of tablespaces) await removeTree(parkedTablespace(each, beforeUpgradeLabel(to.major)));
   if (walHome !== undefined) await removeTree(placesOf(walHome, to.major).oldDir);
@@ -122,15 +125,18 @@ export async function removeOld({ dataDir }: Site, { from, to, walHome, tablespa
 }
 
 /** A clone brings the primary's files, and the kept member's own may exist nowhere else. */
-export async function saveConfiguration(host: Host): Promise<void> {
-  const dir = join(host.context.dir, `configuration-${host.binaries.majorVersion}`);
-  await ensureDirectory(dir, host.member.runAs);
-  await adoptConfiguration(host, dir, false);
-  host.context.log.log('INFO', `saved the configuration files of the kept data directory in ${dir}`);
+export async function saveConfiguration(local: Instance): Promise<void> {
+  const dir = join(local.context.dir, `configuration-${local.binaries.majorVersion}`);
+  await ensureDirectory(dir, local.member.runAs);
+  await adoptConfiguration(local, dir, false);
+  local.context.log.log('INFO', `saved the configuration files of the kept data directory in ${dir}`);
 }
 
 /** Leaves the kept member empty, so that the agent clones it. */
-export async function discardKept({ dataDir, member }: Site, { from, walHome, tablespaces }: Journal): Promise<void> {
+export async function discardKept(
+  { dataDir, member }: UpgradingMember,
+  { from, walHome, tablespaces }: Journal,
+): Promise<void> {
   await removeVersion(tablespaces, from.major);
   for (const dir of walHome === undefined ? [dataDir] : [dataDir, walHome]) {
     await removeTree(dir);

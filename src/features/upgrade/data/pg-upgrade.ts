@@ -9,11 +9,11 @@ import { Refusal } from '../../../system/refusal.ts';
 import { lastLines, type ProgramResult } from '../../../system/run-program.ts';
 import { copyOwned, ensureDirectory, exists, writeFileIfChanged } from '../../../system/write-file.ts';
 import type { Parameters } from '../../copies/server-settings.ts';
-import { hasSucceeded, type Host, postgresProgram, runAsPostgres } from '../../copies/host.ts';
-import { type Hosts, withMemberLogin } from './programs.ts';
+import { hasSucceeded, type Instance, postgresProgram, runAsPostgres } from '../../copies/instance.ts';
+import { type Instances, withMemberLogin } from './programs.ts';
 import { NO_ARCHIVE, PORT, type Workshop } from './workshop.ts';
 
-export interface PgUpgrade extends Hosts {
+export interface PgUpgrade extends Instances {
   readonly workshop: Workshop;
   readonly oldDir: string;
   readonly newDir: string;
@@ -169,10 +169,10 @@ async function failureOf(upgrade: PgUpgrade, program: string, result: ProgramRes
 }
 
 /** The logs repeat the statements that create roles, subscriptions and user mappings. */
-async function tails(host: Host, paths: readonly string[]): Promise<readonly string[]> {
+async function tails(local: Instance, paths: readonly string[]): Promise<readonly string[]> {
   const texts: string[] = [];
   for (const path of paths) {
-    const { stdout } = await runAsPostgres(host, { program: 'tail', args: ['--lines=30', '--', path] }, TAIL_MS);
+    const { stdout } = await runAsPostgres(local, { program: 'tail', args: ['--lines=30', '--', path] }, TAIL_MS);
     texts.push(`${basename(path)}:\n${masked(stdout.trim()).replaceAll(/(password"?\s+)E?'.*/gi, '$1...')}`);
   }
   return texts;

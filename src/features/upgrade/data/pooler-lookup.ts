@@ -3,7 +3,7 @@ import { logFailure } from '../../host/problem-of.ts';
 import { AUTH_FUNCTION_SQL, AUTH_USER, LOOKUP_SQL } from '../../routing/pgbouncer/auth-sql.ts';
 import { HAS_OLD_LOOKUP, UNHIDE_OLD_LOOKUP_SQL } from '../../routing/pgbouncer/old-lookup/sql.ts';
 import { inEachDatabase } from '../check/facts.ts';
-import type { Site } from '../journal.ts';
+import type { UpgradingMember } from '../journal.ts';
 import type { PgUpgrade } from './pg-upgrade.ts';
 
 const SQL_MS = 30_000;
@@ -12,8 +12,8 @@ const IS_OURS = `EXISTS (SELECT FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_rol
   WHERE pronamespace = pg_catalog.to_regnamespace('${AUTH_USER}') AND proname = 'lookup' AND o.rolsuper)`;
 
 /** The databases that have the current function. pg_upgrade cannot keep it, because it is in pg_catalog. */
-export async function databasesWithLookup(site: Site): Promise<readonly string[]> {
-  const rows = await inEachDatabase(site, `SELECT WHERE pg_catalog.to_regproc('${AUTH_USER}_lookup') IS NOT NULL`);
+export async function databasesWithLookup(local: UpgradingMember): Promise<readonly string[]> {
+  const rows = await inEachDatabase(local, `SELECT WHERE pg_catalog.to_regproc('${AUTH_USER}_lookup') IS NOT NULL`);
   return rows.map(({ database }) => database);
 }
 
@@ -23,15 +23,15 @@ export async function recreateLookups({ workshop, next }: PgUpgrade, databases: 
 }
 
 /** The function of earlier releases is visible for the time of an upgrade. */
-export async function setLookupHidden(site: Site, isHidden: boolean): Promise<void> {
-  const { member, signal } = site;
+export async function setLookupHidden(local: UpgradingMember, isHidden: boolean): Promise<void> {
+  const { member, signal } = local;
   // The users' event triggers must not record or refuse these statements.
   const script = `SET session_replication_role = replica; ${isHidden ? AUTH_FUNCTION_SQL : UNHIDE_OLD_LOOKUP_SQL}`;
-  for (const { database } of await inEachDatabase(site, `SELECT WHERE ${HAS_OLD_LOOKUP} AND ${IS_OURS}`))
+  for (const { database } of await inEachDatabase(local, `SELECT WHERE ${HAS_OLD_LOOKUP} AND ${IS_OURS}`))
     await member.sql({ timeoutMs: SQL_MS, signal, database }, (query) => query(script));
 }
 
 /** After a rollback, whose own cause is the error to report. Logins work either way. */
-export function hideLookupAgain(site: Site): Promise<void> {
-  return setLookupHidden(site, true).catch((error: unknown) => logFailure(site.context.log, 'upgrade', error));
+export function hideLookupAgain(local: UpgradingMember): Promise<void> {
+  return setLookupHidden(local, true).catch((error: unknown) => logFailure(local.context.log, 'upgrade', error));
 }

@@ -16,20 +16,24 @@ import { programFailure, type ProgramResult } from '../../../system/run-program.
 import { isSafeBinDir } from '../../../system/upgrade-file.ts';
 import { exists } from '../../../system/write-file.ts';
 import { type CopyControl, readControl } from '../../copies/copy-server.ts';
-import { BULK_MS, hasSucceeded, type Host, postgresProgram, runAsPostgres } from '../../copies/host.ts';
-import type { Site } from '../journal.ts';
+import { BULK_MS, hasSucceeded, type Instance, postgresProgram, runAsPostgres } from '../../copies/instance.ts';
+import type { UpgradingMember } from '../journal.ts';
 
 /** One member, with the programs of each version. */
-export interface Hosts {
-  readonly old: Host;
-  readonly next: Host;
+export interface Instances {
+  readonly old: Instance;
+  readonly next: Instance;
 }
 
 const FIND_MS = 30_000;
 const TOOLS = ['pg_upgrade', 'pg_ctl', 'pg_resetwal', 'pg_dump', 'pg_dumpall', 'pg_restore', 'psql', 'vacuumdb'];
 
 /** Without `binDir`, it looks beside the configured programs, and where Debian and PGDG install them. */
-export async function findPrograms({ context, member }: Site, version: number, binDir?: string): Promise<Binaries> {
+export async function findPrograms(
+  { context, member }: UpgradingMember,
+  version: number,
+  binDir?: string,
+): Promise<Binaries> {
   const dirs = binDir === undefined ? usualBinDirs(member.binDir, version) : [binDir];
   let reason = `they are not in ${dirs.join(' or ')}`;
   for (const dir of dirs) {
@@ -61,35 +65,38 @@ export async function installedVersions(deadline: Deadline): Promise<readonly Bi
   return [...versions.values()].toSorted((a, b) => b.majorVersion - a.majorVersion);
 }
 
-export async function hostsFor(old: Host, wanted: { to: number; bin_dir?: string | undefined }): Promise<Hosts> {
+export async function instancesFor(
+  old: Instance,
+  wanted: { to: number; bin_dir?: string | undefined },
+): Promise<Instances> {
   return { old, next: { ...old, binaries: await findPrograms(old, wanted.to, wanted.bin_dir) } };
 }
 
-export function stepFailure({ context }: Pick<Site, 'context'>, detail: string): Refusal {
+export function stepFailure({ context }: Pick<UpgradingMember, 'context'>, detail: string): Refusal {
   return new Refusal(UPGRADE_ERRORS.step({ member: context.name, detail }));
 }
 
 /** Runs one of PostgreSQL's programs, and throws unless it succeeds. */
 export async function runTool(
-  host: Host,
+  local: Instance,
   name: string,
   run: Omit<Parameters<typeof runAsPostgres>[1], 'program'>,
 ): Promise<ProgramResult> {
-  const result = await runAsPostgres(host, { ...run, program: postgresProgram(host, name) }, BULK_MS);
-  host.signal.throwIfAborted();
-  if (!hasSucceeded(result)) throw stepFailure(host, programFailure(name, result));
+  const result = await runAsPostgres(local, { ...run, program: postgresProgram(local, name) }, BULK_MS);
+  local.signal.throwIfAborted();
+  if (!hasSucceeded(result)) throw stepFailure(local, programFailure(name, result));
   return result;
 }
 
-export async function controlOf(host: Host, dir: string): Promise<CopyControl['control']> {
-  const file = await readControl(host, dir);
-  if (typeof file === 'string') throw stepFailure(host, file);
+export async function controlOf(local: Instance, dir: string): Promise<CopyControl['control']> {
+  const file = await readControl(local, dir);
+  if (typeof file === 'string') throw stepFailure(local, file);
   return file.control;
 }
 
 /** Gives `work` the variables with which libpq logs in to the member's server. pg_upgrade takes no connection string. */
 export function withMemberLogin<T>(
-  { context, member, binaries }: Host,
+  { context, member, binaries }: Instance,
   work: (env: NodeJS.ProcessEnv) => Promise<T>,
 ): Promise<T> {
   const { postgresql } = member.config();

@@ -4,14 +4,14 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { diskUsage } from '../../../system/disk-space.ts';
 import { removeTree } from '../../../system/file-tree.ts';
-import { BULK_MS, type Host, within } from '../../copies/host.ts';
+import { BULK_MS, type Instance, within } from '../../copies/instance.ts';
 import { versionDirectoryIn } from '../../copies/places.ts';
 import { flushFileSystems, outsideDirectories } from './directories.ts';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deadlineIn } from '../../../system/deadline.ts';
 import { type ProgramResult, runProgram } from '../../../system/run-program.ts';
 import { ensureDirectory } from '../../../system/write-file.ts';
-import type { Site } from '../journal.ts';
+import type { UpgradingMember } from '../journal.ts';
 
 export interface VersionDirectory {
   readonly dir: string;
@@ -56,7 +56,7 @@ export async function* nameBatches(dir: string): AsyncGenerator<readonly string[
 
 /** Links one batch of files under the same names. */
 export function linkBatch(
-  { context, member, signal }: Site,
+  { context, member, signal }: UpgradingMember,
   from: string,
   to: string,
   names: readonly string[],
@@ -67,16 +67,16 @@ export function linkBatch(
 }
 
 /** Reads the inodes into the kernel's cache and writes out its dirty pages, so that the stop waits for neither. */
-export async function warmUp(host: Host): Promise<void> {
-  const dirs = [host.dataDir, ...(await outsideDirectories(host.dataDir)).tablespaces];
-  const deadline = within(host, WARM_UP_MS);
+export async function warmUp(local: Instance): Promise<void> {
+  const dirs = [local.dataDir, ...(await outsideDirectories(local.dataDir)).tablespaces];
+  const deadline = within(local, WARM_UP_MS);
   for (const dir of dirs) await diskUsage(dir, deadline);
-  await flushFileSystems(host, dirs);
+  await flushFileSystems(local, dirs);
 }
 
 /** The time to list and link every relation file. It links a sample into `scratch`, which must be beside the data. */
-export async function estimateLinkingMs(host: Host, scratch: string): Promise<number> {
-  const { dataDir, binaries, context, member } = host;
+export async function estimateLinkingMs(local: Instance, scratch: string): Promise<number> {
+  const { dataDir, binaries, context, member } = local;
   const startedMs = context.clock.bootMs();
   let files = 0;
   let sampled = 0;
@@ -84,14 +84,14 @@ export async function estimateLinkingMs(host: Host, scratch: string): Promise<nu
   await ensureDirectory(scratch, member.runAs);
   for (const dir of await databaseDirectories({ dir: dataDir, major: binaries.majorVersion }))
     for await (const names of nameBatches(join(dataDir, dir))) {
-      host.signal.throwIfAborted();
+      local.signal.throwIfAborted();
       files += names.length;
       if (sampled >= SAMPLE_FILES || !dir.startsWith('base/')) continue;
       const to = join(scratch, String(files));
       await ensureDirectory(to, member.runAs);
       const beforeMs = context.clock.bootMs();
       // Only the time matters. It reports a failure for each file that the running server has dropped meanwhile.
-      await linkBatch(host, join(dataDir, dir), to, names);
+      await linkBatch(local, join(dataDir, dir), to, names);
       sampled += names.length;
       sampleMs += context.clock.bootMs() - beforeMs;
     }

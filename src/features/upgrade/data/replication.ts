@@ -12,7 +12,7 @@ import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Query } from '../../feature.ts';
 import type { Parameters } from '../../copies/server-settings.ts';
-import { type Host, within } from '../../copies/host.ts';
+import { type Instance, within } from '../../copies/instance.ts';
 import type { Checkpoint } from '../protocol.ts';
 import type { PgUpgrade } from './pg-upgrade.ts';
 import { stepFailure } from './programs.ts';
@@ -74,8 +74,8 @@ export function originSettings(limit: number | undefined): Parameters {
 }
 
 /** Waits until every logical consumer has confirmed all WAL that exists now. */
-export function drainSlots(host: Host, onWait: (awaited: string) => void): Promise<Replication> {
-  return host.member.sql({ timeoutMs: 2 * DRAIN_MS, signal: host.signal }, async (query) => {
+export function drainSlots(local: Instance, onWait: (awaited: string) => void): Promise<Replication> {
+  return local.member.sql({ timeoutMs: 2 * DRAIN_MS, signal: local.signal }, async (query) => {
     const end = positionOf((await query('SELECT pg_current_wal_flush_lsn()::text AS lsn'))[0]?.['lsn']);
     let slot: string | undefined;
     const look = async (): Promise<Replication | undefined> => {
@@ -84,7 +84,7 @@ export function drainSlots(host: Host, onWait: (awaited: string) => void): Promi
       if (slot !== undefined) onWait(`the consumer of slot ${slot} to catch up`);
       return slot === undefined ? now : undefined;
     };
-    const drained = await poll(look, POLL_MS, within(host, DRAIN_MS));
+    const drained = await poll(look, POLL_MS, within(local, DRAIN_MS));
     if (drained !== undefined) return drained;
     throw new Refusal(
       UPGRADE_ERRORS.slot({ slot: slot ?? '', reason: `it did not catch up within ${DRAIN_MS / 1000} s` }),
@@ -93,7 +93,7 @@ export function drainSlots(host: Host, onWait: (awaited: string) => void): Promi
 }
 
 /** For the stopped primary. Before version 17 a shutdown does not save the slots' positions, so the WAL must show that nothing followed. */
-export async function assertDrained(old: Host, replication: Replication, checkpoint: Checkpoint): Promise<void> {
+export async function assertDrained(old: Instance, replication: Replication, checkpoint: Checkpoint): Promise<void> {
   if (old.binaries.majorVersion >= KEEPS_LOGICAL_SINCE) return;
   const added = (await readdir(join(old.dataDir, 'pg_replslot'))).find(
     (name) => !replication.slots.some((slot) => slot.slot_name === name),
@@ -115,13 +115,13 @@ export async function assertDrained(old: Host, replication: Replication, checkpo
 }
 
 /** pg_waldump's description of the records that follow a slot's position. */
-async function recordsFrom(host: Host, timeline: number, start: string | null): Promise<string> {
-  const { dataDir, binaries, member } = host;
+async function recordsFrom(local: Instance, timeline: number, start: string | null): Promise<string> {
+  const { dataDir, binaries, member } = local;
   const from = lsnFromText(start ?? '');
   const segmentBytes = await segmentSize(join(dataDir, 'pg_wal'));
   if (from === undefined || segmentBytes === undefined) return '';
   const options = { binNames: member.config().postgresql.binNames, runAs: member.runAs };
-  const waldump = waldumpOf({ binaries, options, deadline: within(host, WALDUMP_MS) });
+  const waldump = waldumpOf({ binaries, options, deadline: within(local, WALDUMP_MS) });
   const scan = { dataDir, segmentBytes, timeline, from, limit: RECORDS_MAX };
   const chunks: string[] = [];
   await describeRecords(waldump, scan, (chunk) => chunks.push(chunk));

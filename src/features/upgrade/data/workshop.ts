@@ -20,8 +20,15 @@ import { OWN_SOCKET_RULE } from '../../copies/access-rules.ts';
 import { parked } from '../../copies/places.ts';
 import { isolationSettings, type Parameters } from '../../copies/server-settings.ts';
 import { createSocketDirectory, removeSocketDirectory } from '../../copies/socket-directory.ts';
-import { hasSucceeded, type Host, postgresProgram, readAsPostgres, runAsPostgres, within } from '../../copies/host.ts';
-import type { Site } from '../journal.ts';
+import {
+  hasSucceeded,
+  type Instance,
+  postgresProgram,
+  readAsPostgres,
+  runAsPostgres,
+  within,
+} from '../../copies/instance.ts';
+import type { UpgradingMember } from '../journal.ts';
 import type { Template } from '../protocol.ts';
 import { runTool, stepFailure } from './programs.ts';
 import { removeTree } from '../../../system/file-tree.ts';
@@ -62,27 +69,27 @@ export class Workshop {
   }
 
   /** The member's settings are copied into one file, because their own files may move with the data directory. */
-  static async open(host: Host, template: Template): Promise<Workshop> {
-    const { member, dataDir } = host;
-    const dir = workshopOf(host);
-    await closeWorkshop(host);
+  static async open(local: Instance, template: Template): Promise<Workshop> {
+    const { member, dataDir } = local;
+    const dir = workshopOf(local);
+    await closeWorkshop(local);
     await ensureDirectory(dir, member.runAs);
     const files = [confPathOf({ ...member.config().postgresql, dataDir }), join(dataDir, 'postgresql.auto.conf')];
     const own = inEffect((await Promise.all(files.map((file) => readSettings(file)))).flat());
     const locks =
-      Number(own.get('max_locks_per_transaction')?.value) / versionFacts(host.binaries.majorVersion).locks || 1;
+      Number(own.get('max_locks_per_transaction')?.value) / versionFacts(local.binaries.majorVersion).locks || 1;
     const settings = [...own.values()]
       .filter(({ name }) => !isRecoveryParameter(name) && name !== 'external_pid_file')
       .map(({ name, value }) => `${confLine(name, value)}\n`);
     const texts = { 'member.conf': settings.join(''), 'hba.conf': OWN_SOCKET_RULE, 'empty.conf': '' };
     for (const [name, text] of Object.entries(texts))
       await writeFileIfChanged({ path: join(dir, name), mode: 0o600, owner: member.runAs }, text);
-    return new Workshop(dir, await createSocketDirectory(host, dir), template, locks);
+    return new Workshop(dir, await createSocketDirectory(local, dir), template, locks);
   }
 
-  async initdb(host: Host, dir: string, walDir?: string): Promise<void> {
+  async initdb(local: Instance, dir: string, walDir?: string): Promise<void> {
     const { template } = this;
-    const withoutChecksums = host.binaries.majorVersion >= 18 ? ['--no-data-checksums'] : [];
+    const withoutChecksums = local.binaries.majorVersion >= 18 ? ['--no-data-checksums'] : [];
     const args = [
       `--pgdata=${dir}`,
       `--username=${template.superuser}`,
@@ -97,18 +104,18 @@ export class Workshop {
       ...(template.has_group_access ? ['--allow-group-access'] : []),
       ...(walDir === undefined ? [] : [`--waldir=${walDir}`]),
     ];
-    await runTool(host, 'initdb', { args, fills: this.dir });
+    await runTool(local, 'initdb', { args, fills: this.dir });
   }
 
   /** For `pg_ctl -o`. pg_upgrade limits their length, so a setting is on the command line only if it must override ALTER SYSTEM. */
-  async options(host: Host, dir: string, more: Parameters = {}): Promise<string> {
+  async options(local: Instance, dir: string, more: Parameters = {}): Promise<string> {
     const settings = {
       include: 'member.conf',
-      ...Object.fromEntries(Object.entries(isolationSettings(host)).filter(([name]) => !NOT_ISOLATED.has(name))),
+      ...Object.fromEntries(Object.entries(isolationSettings(local)).filter(([name]) => !NOT_ISOLATED.has(name))),
       // A background worker could change a table after the replicas have stopped.
       max_worker_processes: '0',
-      max_locks_per_transaction: String(Math.ceil(this.#locks * versionFacts(host.binaries.majorVersion).locks)),
-      ...this.#lockTableSettings(host),
+      max_locks_per_transaction: String(Math.ceil(this.#locks * versionFacts(local.binaries.majorVersion).locks)),
+      ...this.#lockTableSettings(local),
       max_slot_wal_keep_size: '-1',
       default_tablespace: '',
       temp_tablespaces: '',
@@ -120,9 +127,9 @@ export class Workshop {
       port: String(PORT),
       ...more,
     };
-    const path = join(this.dir, `${host.binaries.majorVersion}.conf`);
+    const path = join(this.dir, `${local.binaries.majorVersion}.conf`);
     const lines = Object.entries(settings).map(([name, value]) => `${confLine(name, value)}\n`);
-    await writeFileIfChanged({ path, mode: 0o600, owner: host.member.runAs }, lines.join(''));
+    await writeFileIfChanged({ path, mode: 0o600, owner: local.member.runAs }, lines.join(''));
     const altered = inEffect(await readSettings(join(dir, 'postgresql.auto.conf')));
     const overrides = Object.entries(settings).filter(([name]) => altered.has(name));
     return [['config_file', path], ...overrides].map((pair) => `-c ${shellQuote(pair.join('='))}`).join(' ');
@@ -132,36 +139,36 @@ export class Workshop {
    * pg_dump locks every table of a database. The lock table also grows with the slots for autovacuum workers, none of which runs here.
    * A higher max_locks_per_transaction would be written to the WAL, and stop the replicas' replay after a rollback.
    */
-  #lockTableSettings({ binaries }: Host): Parameters {
+  #lockTableSettings({ binaries }: Instance): Parameters {
     const slots = SPARE_SLOTS + Math.ceil((this.template.locked_relations ?? 0) / (this.#locks * LOCKS_PER_SLOT));
     return { [binaries.majorVersion >= 18 ? 'autovacuum_worker_slots' : 'autovacuum_max_workers']: String(slots) };
   }
 
   /** Returns the reason if the server does not start. */
-  async start(host: Host, dir: string, options: string): Promise<string | undefined> {
+  async start(local: Instance, dir: string, options: string): Promise<string | undefined> {
     const log = join(this.dir, 'server.log');
     await rm(log, { force: true });
     const args = ['start', '--wait', '-D', dir, '-l', log, '-o', options];
-    const result = await runAsPostgres(host, { program: postgresProgram(host, 'pg_ctl'), args, fills: this.dir });
-    host.signal.throwIfAborted();
+    const result = await runAsPostgres(local, { program: postgresProgram(local, 'pg_ctl'), args, fills: this.dir });
+    local.signal.throwIfAborted();
     if (hasSucceeded(result)) return undefined;
-    return lastLines(((await readAsPostgres(host, log)) ?? result.stderr).replaceAll(ROUTINE_LINES, ''), 12);
+    return lastLines(((await readAsPostgres(local, log)) ?? result.stderr).replaceAll(ROUTINE_LINES, ''), 12);
   }
 
   /** Runs `work` while a server is running, and shuts it down. */
-  async withServer<T>(host: Host, dir: string, options: string, work: () => Promise<T>): Promise<T> {
+  async withServer<T>(local: Instance, dir: string, options: string, work: () => Promise<T>): Promise<T> {
     try {
-      const failure = await this.start(host, dir, options);
-      if (failure !== undefined) throw stepFailure(host, `PostgreSQL did not start in ${dir}: ${failure}`);
+      const failure = await this.start(local, dir, options);
+      if (failure !== undefined) throw stepFailure(local, `PostgreSQL did not start in ${dir}: ${failure}`);
       return await work();
     } finally {
-      await stopServer(host, dir);
+      await stopServer(local, dir);
     }
   }
 
-  sql<T>(host: Host, database: string, work: (query: Query) => Promise<T>, budgetMs = SQL_MS): Promise<T> {
+  sql<T>(local: Instance, database: string, work: (query: Query) => Promise<T>, budgetMs = SQL_MS): Promise<T> {
     const place = { host: this.socketDir, port: PORT, database, login: { username: this.template.superuser } };
-    const deadline = within(host, budgetMs);
+    const deadline = within(local, budgetMs);
     return withConnection(place, 'upgrade', deadline, async (connection) => {
       await connection.query('SET statement_timeout = 0', deadline);
       return work((text, values = []) => connection.query({ text, values: [...values] }, deadline));
@@ -169,23 +176,23 @@ export class Workshop {
   }
 }
 
-function workshopOf({ dataDir }: Site): string {
+function workshopOf({ dataDir }: UpgradingMember): string {
   return parked(dataDir, 'upgrade-work');
 }
 
 /** Cleanly, if possible. Cannot be cancelled. */
-export async function stopServer(site: Site, dir: string): Promise<void> {
-  const { clock } = site.context;
+export async function stopServer(local: UpgradingMember, dir: string): Promise<void> {
+  const { clock } = local.context;
   const postmaster = postmasterAtWork(dir);
   if (postmaster !== undefined && signal(postmaster.pid, 'SIGINT'))
     await poll(() => (isAlive(postmaster) ? undefined : true), POLL_MS, deadlineIn(clock, STOP_MS));
   if (!(await killServer(dir, postmaster, deadlineIn(clock, KILL_MS))))
-    throw stepFailure(site, `the processes in ${dir} survived SIGKILL`);
+    throw stepFailure(local, `the processes in ${dir} survived SIGKILL`);
 }
 
 /** Ends what this or an earlier feature host has started, including the servers in `others`, and removes the directory. */
-export async function closeWorkshop(site: Site, others: readonly string[] = []): Promise<void> {
-  const dir = workshopOf(site);
+export async function closeWorkshop(local: UpgradingMember, others: readonly string[] = []): Promise<void> {
+  const dir = workshopOf(local);
   if (!(await exists(dir))) return;
   const inside = (await readdir(dir)).filter((name) => name.endsWith('-data')).map((name) => join(dir, name));
   const servers = [...others, ...inside];
@@ -196,9 +203,9 @@ export async function closeWorkshop(site: Site, others: readonly string[] = []):
     for (const { pid } of programs) signal(pid, 'SIGKILL');
     return programs.length === 0 || undefined;
   };
-  if ((await poll(killPrograms, POLL_MS, deadlineIn(site.context.clock, KILL_MS))) === undefined)
-    throw stepFailure(site, 'pg_upgrade survived SIGKILL');
-  for (const each of servers) await stopServer(site, each);
-  await removeSocketDirectory(site, dir);
+  if ((await poll(killPrograms, POLL_MS, deadlineIn(local.context.clock, KILL_MS))) === undefined)
+    throw stepFailure(local, 'pg_upgrade survived SIGKILL');
+  for (const each of servers) await stopServer(local, each);
+  await removeSocketDirectory(local, dir);
   await removeTree(dir);
 }

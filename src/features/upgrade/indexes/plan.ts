@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { sizeText } from '../../../core/model/units.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import type { Problem } from '../../../errors/problem.ts';
-import type { Host } from '../../copies/host.ts';
+import type { Instance } from '../../copies/instance.ts';
 import type { Facts } from '../check/facts.ts';
 import type { MemberReport, UpgradePlan, UpgradeRequest } from '../protocol.ts';
 import type { Affected, TextChanges } from '../../../postgres/jobs/collations/affected.ts';
@@ -23,25 +23,28 @@ const LISTED_MAX = 5_000;
 
 /** Empty if the new version could not be tried on the primary, which is a problem of its own. */
 export async function planIndexes(
-  host: Host,
+  local: Instance,
   request: UpgradeRequest,
   facts: Facts,
   own: MemberReport | undefined,
 ): Promise<IndexPlan> {
   if (own?.text === undefined) return { problems: [], warnings: [] };
-  const changes = textChanges({ from: host.binaries.majorVersion, to: request.to }, facts.text, own.text);
-  const affected = await findAffected(memberSessions(host, SQL_MS), changes);
+  const changes = textChanges({ from: local.binaries.majorVersion, to: request.to }, facts.text, own.text);
+  const affected = await findAffected(memberSessions(local, SQL_MS), changes);
   const isOffline = request.reindex_first === true;
   return {
     changes,
     affected: affected.slice(0, LISTED_MAX),
     warnings: indexWarnings(affected, isOffline),
-    problems: isOffline ? await spaceProblems(host, rebuildOrder(affected, true)) : [],
+    problems: isOffline ? await spaceProblems(local, rebuildOrder(affected, true)) : [],
   };
 }
 
 /** One index exists twice at a time. Before the start, neither a replica nor the archive takes any WAL. */
-async function spaceProblems({ dataDir, context }: Host, indexes: readonly Affected[]): Promise<readonly Problem[]> {
+async function spaceProblems(
+  { dataDir, context }: Instance,
+  indexes: readonly Affected[],
+): Promise<readonly Problem[]> {
   const largest = indexes.reduce((max, { bytes }) => Math.max(max, bytes), 0);
   const [dir, needed] = [join(dataDir, 'pg_wal'), largest + totalBytes(indexes)];
   const { bavail, bsize } = await statfs(dir);

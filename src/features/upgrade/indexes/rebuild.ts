@@ -4,8 +4,8 @@ import type { RunningOperation } from '../../../client/record/operation.ts';
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import type { Query } from '../../feature.ts';
-import { BULK_MS } from '../../copies/host.ts';
-import type { Site } from '../journal.ts';
+import { BULK_MS } from '../../copies/instance.ts';
+import type { UpgradingMember } from '../journal.ts';
 import {
   type Affected,
   affectedIn,
@@ -48,7 +48,7 @@ const REFRESH = `SELECT format('ALTER COLLATION %s.%I REFRESH VERSION', collname
   UNION ALL SELECT format('ALTER DATABASE %I REFRESH COLLATION VERSION', datname) FROM pg_database d, to_jsonb(d) j
   WHERE datname = current_database() AND j ->> 'datlocprovider' = ANY ($1) AND j ->> 'datcollversion' IS NOT NULL`;
 
-export function memberSessions({ member, signal }: Site, timeoutMs = BULK_MS): Connect {
+export function memberSessions({ member, signal }: UpgradingMember, timeoutMs = BULK_MS): Connect {
   return (database, work) => member.sql({ timeoutMs, database, signal }, work);
 }
 
@@ -64,38 +64,42 @@ export async function findAffected(
 }
 
 /** Before the cluster stops. `systemId` is that of the new version. */
-export async function recordChanges({ context }: Site, systemId: string, changes: TextChanges): Promise<void> {
+export async function recordChanges(
+  { context }: UpgradingMember,
+  systemId: string,
+  changes: TextChanges,
+): Promise<void> {
   await context.keys.update(KEY, () => ({ version: 1, system_id: systemId, changes }));
 }
 
 export class IndexRebuild {
-  readonly #site: Site;
+  readonly #local: UpgradingMember;
   readonly #changes: TextChanges;
   readonly #since: Boundary;
   readonly #failures: string[] = [];
   #rebuilt = 0;
 
-  private constructor(site: Site, changes: TextChanges, since: Boundary) {
-    this.#site = site;
+  private constructor(local: UpgradingMember, changes: TextChanges, since: Boundary) {
+    this.#local = local;
     this.#changes = changes;
     this.#since = since;
   }
 
   /** Undefined if no changes are recorded for this data. */
   static async open(
-    site: Site,
+    local: UpgradingMember,
     systemId: string | undefined,
-    connect = memberSessions(site),
+    connect = memberSessions(local),
   ): Promise<IndexRebuild | undefined> {
-    const { keys } = site.context;
+    const { keys } = local.context;
     const record = RECORD.optional().parse((await keys.read(KEY))?.value);
     if (record === undefined || record.system_id !== systemId) return undefined;
     const since = record.since ?? (await connect('template1', boundaryNow));
     await keys.update(KEY, () => ({ ...record, since }));
-    return new IndexRebuild(site, record.changes, since);
+    return new IndexRebuild(local, record.changes, since);
   }
 
-  left(connect = memberSessions(this.#site)): Promise<readonly Affected[]> {
+  left(connect = memberSessions(this.#local)): Promise<readonly Affected[]> {
     return findAffected(connect, this.#changes, this.#since);
   }
 
@@ -108,7 +112,7 @@ export class IndexRebuild {
 
   /** Returns the notes for the operator. */
   async concurrently(operation: Pick<RunningOperation, 'child'>, progress: Progress): Promise<readonly string[]> {
-    const { context } = this.#site;
+    const { context } = this.#local;
     let left = await this.left();
     if (left.some(({ kind }) => ['leftover', 'index', 'unique index'].includes(kind))) {
       await operation
@@ -130,7 +134,7 @@ export class IndexRebuild {
   }
 
   async #rebuild(left: readonly Affected[], signal: AbortSignal, progress: Progress): Promise<void> {
-    const connect = memberSessions({ ...this.#site, signal });
+    const connect = memberSessions({ ...this.#local, signal });
     const interrupted = left.filter(({ kind }) => kind === 'leftover').map(({ database }) => database);
     for (const database of new Set(interrupted)) await this.#cleanUp(database);
     await this.#each(rebuildOrder(left, false), { signal, progress }, async ({ database, name }) => {
@@ -156,7 +160,7 @@ export class IndexRebuild {
       try {
         await rebuild(index);
         this.#rebuilt += 1;
-        this.#site.context.log.log('INFO', `upgrade: rebuilt ${objectText(index)}`);
+        this.#local.context.log.log('INFO', `upgrade: rebuilt ${objectText(index)}`);
       } catch (error) {
         signal.throwIfAborted();
         const isUnknownName = error instanceof SqlFailure && UNKNOWN_NAME.has(error.code ?? '');
@@ -168,7 +172,7 @@ export class IndexRebuild {
 
   /** A rebuild outlives its client, and one that fails leaves an invalid index, which every write must still maintain. */
   #cleanUp(database: string): Promise<void> {
-    const connect = memberSessions({ ...this.#site, signal: this.#site.context.signal }, CLEAN_UP_MS);
+    const connect = memberSessions({ ...this.#local, signal: this.#local.context.signal }, CLEAN_UP_MS);
     return connect(database, async (query) => {
       await query(
         'SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE application_name = $1 AND usename = session_user',
@@ -181,7 +185,7 @@ export class IndexRebuild {
 
   /** PostgreSQL's own warning about the version stays while anything depends on the old order. Returns the statements for later. */
   async #refreshVersions(left: readonly Affected[]): Promise<readonly string[]> {
-    const connect = memberSessions(this.#site);
+    const connect = memberSessions(this.#local);
     const later: string[] = [];
     for (const { datname } of await connect('template1', (query) => query(DATABASES))) {
       const [database, providers] = [String(datname), changedProviders(this.#changes, String(datname))];

@@ -7,7 +7,7 @@ import { holdFor } from '../../../core/operations/holds.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { allEnded } from '../../../system/all-ended.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type Host, QUEUE_MS, readView } from '../../copies/host.ts';
+import { type Instance, QUEUE_MS, readView } from '../../copies/instance.ts';
 import { UPGRADE_API } from '../api.ts';
 import { keepOldBackups, startBackup, tryKeepingOldBackups } from '../backups.ts';
 import { assertPrimary } from '../check/survey.ts';
@@ -25,12 +25,12 @@ const MAY_SERVE = new Set(['running', 'starting', 'stopping', 'restarting', 'sto
 
 /** On the kept member. The others stay stopped until it leads, and then move their data aside and clone it. */
 export async function undoUpgrade(
-  host: Host,
+  local: Instance,
   operation: RunningOperation,
   participant: Participant,
 ): Promise<UpgradeOutcome> {
-  const { context, signal } = host;
-  const [journal, view] = [await readJournal(host), await readView(host)];
+  const { context, signal } = local;
+  const [journal, view] = [await readJournal(local), await readView(local)];
   if (journal?.role !== 'kept' || journal.stage !== 'held' || view.initialize.value !== journal.to.system_id)
     throw new Refusal(
       UPGRADE_ERRORS.nothingTo({
@@ -38,13 +38,13 @@ export async function undoUpgrade(
         reason: `${context.name} does not keep the data from before an upgrade`,
       }),
     );
-  const { systemId, checkpointTimeline: timeline } = await controlOf(host, host.dataDir);
-  const stop = stopOf(host, operation.id, DOWNGRADE);
+  const { systemId, checkpointTimeline: timeline } = await controlOf(local, local.dataDir);
+  const stop = stopOf(local, operation.id, DOWNGRADE);
   const phase = 'stopping the cluster';
   operation.progress({ phase });
   await operation.confirm({ hold: holdFor('cluster stop') });
   // The upgrade may not have done this.
-  await tryKeepingOldBackups(host, true);
+  await tryKeepingOldBackups(local, true);
   await stop.announce();
   await stop.stop({
     highestTimeline: undefined,
@@ -57,19 +57,19 @@ export async function undoUpgrade(
   operation.progress({ phase: 'starting the old version', waiting_for: `${context.name} to accept writes` });
   await participant.settle();
   const version = journal.from.major;
-  await awaitPrimary(host, version);
+  await awaitPrimary(local, version);
   await stop.release();
   context.publish({
     kind: 'upgrade.undone',
     text: `the cluster was returned to PostgreSQL ${version}, as of ${journal.stoppedAt}`,
   });
-  const notes = await startBackup(host).catch((error: unknown) => [
+  const notes = await startBackup(local).catch((error: unknown) => [
     `Take a full backup. It could not be started: ${reasonOf(error)}`,
   ]);
   return {
     outcome: 'undone',
     version,
-    notes: ['The other members move their upgraded data aside, and are cloned.', ...aloneNotes(host), ...notes],
+    notes: ['The other members move their upgraded data aside, and are cloned.', ...aloneNotes(local), ...notes],
   };
 }
 
@@ -79,35 +79,35 @@ function stillRunning({ members }: ClusterView): string | undefined {
 }
 
 /** On the running primary, which shows that the old files are not the only copy. */
-export async function finishUpgrade(host: Host, operation: RunningOperation): Promise<UpgradeOutcome> {
-  assertPrimary(host);
-  const names = (await readView(host)).members.map(({ name }) => name);
+export async function finishUpgrade(local: Instance, operation: RunningOperation): Promise<UpgradeOutcome> {
+  assertPrimary(local);
+  const names = (await readView(local)).members.map(({ name }) => name);
   operation.progress({ phase: 'removing the old files' });
   await operation.passPointOfNoReturn();
   const results = await allEnded(
-    names.map((name) => askMember(host, name, { step: 'finish', id: operation.id }, QUEUE_MS)),
+    names.map((name) => askMember(local, name, { step: 'finish', id: operation.id }, QUEUE_MS)),
   );
-  await keepOldBackups(host, false);
+  await keepOldBackups(local, false);
   const removed = names.filter((_, index) => results[index] === true);
   const note =
     removed.length === 0 ? 'No running member had old files.' : `Removed the old files on ${removed.join(', ')}.`;
   const cleanup = names.map((name) =>
-    callOn(host, name, UPGRADE_API.cleanup).then(
+    callOn(local, name, UPGRADE_API.cleanup).then(
       ({ notes }) => notes,
       (error: unknown) => [
         `Warning: do not run pg_dropcluster or purge the old version on ${name} if pg_lsclusters shows its data directory. It could not be checked: ${reasonOf(error)}`,
       ],
     ),
   );
-  const indexes = indexNotes(host).catch((error: unknown) => [
+  const indexes = indexNotes(local).catch((error: unknown) => [
     `Warning: the indexes could not be checked: ${reasonOf(error)}`,
   ]);
   const notes = [note, ...(await Promise.all([...cleanup, indexes])).flat()];
-  return { outcome: 'finished', version: host.binaries.majorVersion, notes };
+  return { outcome: 'finished', version: local.binaries.majorVersion, notes };
 }
 
-async function indexNotes(host: Host): Promise<readonly string[]> {
-  const rebuild = await IndexRebuild.open(host, (await readView(host)).initialize.value);
+async function indexNotes(local: Instance): Promise<readonly string[]> {
+  const rebuild = await IndexRebuild.open(local, (await readView(local)).initialize.value);
   const left = rebuildOrder((await rebuild?.left()) ?? [], true);
   return listed('Warning: these have not been rebuilt, and may give wrong answers:', left.map(remedyLine));
 }

@@ -3,7 +3,7 @@
 import type { RunningOperation } from '../../../client/record/operation.ts';
 import { deadlineIn, pause } from '../../../system/deadline.ts';
 import type { ClusterStop } from '../../host/cluster-stop.ts';
-import { BULK_MS } from '../../copies/host.ts';
+import { BULK_MS } from '../../copies/instance.ts';
 import type { PgUpgrade } from '../data/pg-upgrade.ts';
 import { type Connect, IndexRebuild, REBUILD_STEP } from '../indexes/rebuild.ts';
 
@@ -19,7 +19,7 @@ export async function reindexFirst(
   const { clock } = next.context;
   await operation.child(REBUILD_STEP, async (step) => {
     const end = new AbortController();
-    const host = { ...next, signal: AbortSignal.any([step.signal, end.signal]) };
+    const local = { ...next, signal: AbortSignal.any([step.signal, end.signal]) };
     const renew = async (): Promise<void> => {
       while (!end.signal.aborted) {
         await stop.renew();
@@ -27,15 +27,15 @@ export async function reindexFirst(
       }
     };
     const renewing = renew().catch((error: unknown) => end.abort(error));
-    const connect: Connect = (database, work) => workshop.sql(host, database, work, BULK_MS);
+    const connect: Connect = (database, work) => workshop.sql(local, database, work, BULK_MS);
     try {
-      const options = await workshop.options(host, newDir, {
+      const options = await workshop.options(local, newDir, {
         ...settings,
         wal_keep_size: '1000TB',
       });
-      await workshop.withServer(host, newDir, options, async () => {
-        const rebuild = await IndexRebuild.open(host, systemId, connect);
-        await rebuild?.offline(connect, host.signal, operation.progress);
+      await workshop.withServer(local, newDir, options, async () => {
+        const rebuild = await IndexRebuild.open(local, systemId, connect);
+        await rebuild?.offline(connect, local.signal, operation.progress);
         // The shutdown has a short deadline.
         await connect('template1', (query) => query('CHECKPOINT'));
       });

@@ -14,7 +14,7 @@ import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { ClusterStop } from '../../host/cluster-stop.ts';
 import { logFailure, featureProblem } from '../../host/problem-of.ts';
-import { type Host, readView } from '../../copies/host.ts';
+import { type Instance, readView } from '../../copies/instance.ts';
 import { ROUTING_API } from '../../routing/api.ts';
 import { keepOldBackups, tryKeepingOldBackups } from '../backups.ts';
 import { needsLinkedReplica, originLimit, transferMs } from '../check/review.ts';
@@ -22,7 +22,7 @@ import { assertPrimary, hasBackups, type Survey } from '../check/survey.ts';
 import { completeNew, parkOld, placesOf, removeNew } from '../data/directories.ts';
 import { type PgUpgrade, pgUpgrade } from '../data/pg-upgrade.ts';
 import { databasesWithLookup, hideLookupAgain, recreateLookups, setLookupHidden } from '../data/pooler-lookup.ts';
-import { controlOf, type Hosts, stepFailure } from '../data/programs.ts';
+import { controlOf, type Instances, stepFailure } from '../data/programs.ts';
 import {
   assertDrained,
   copiedSlots,
@@ -43,7 +43,7 @@ import { afterStart, aloneNotes, awaitPrimary } from './afterwards.ts';
 import { reindexFirst } from './reindex-first.ts';
 import { warmUp } from '../data/relation-files.ts';
 
-export interface RunParts extends Hosts, Survey {
+export interface RunParts extends Instances, Survey {
   readonly request: UpgradeRequest;
   readonly operation: RunningOperation;
   readonly participant: Participant;
@@ -64,7 +64,7 @@ export class Run {
   /** Serves the replicas until the commit. */
   sender: Sender | undefined;
   readonly #parts: RunParts;
-  readonly #old: Host;
+  readonly #old: Instance;
   readonly #id: string;
   readonly #stop: ClusterStop;
   readonly #originLimit: number | undefined;
@@ -292,15 +292,15 @@ export class Run {
   async #rollBack(error: unknown, journal: Journal | undefined): Promise<void> {
     const { old, participant, plan } = this.#parts;
     const { context } = old;
-    const site = { ...old, signal: context.signal };
+    const local = { ...old, signal: context.signal };
     const cause = featureProblem('upgrade', old.signal.aborted ? old.signal.reason : error);
     let isCommitted = false;
     this.#phase('rolling back');
     try {
       await participant.abort(this.#id, UPGRADE);
-      isCommitted = journal !== undefined && (await readView(site)).initialize.value === journal.to.system_id;
+      isCommitted = journal !== undefined && (await readView(local)).initialize.value === journal.to.system_id;
       if (isCommitted) return;
-      await awaitPrimary(site, plan.from);
+      await awaitPrimary(local, plan.from);
       await this.#stop.release();
     } catch (failure) {
       throw this.#interrupted(failure);
@@ -309,8 +309,8 @@ export class Run {
       if (!isCommitted) context.publish({ kind: 'upgrade.failed', text, level: 'ERROR', problem: cause });
       await this.#releaseClients();
     }
-    await hideLookupAgain(site);
-    await tryKeepingOldBackups(site, false);
+    await hideLookupAgain(local);
+    await tryKeepingOldBackups(local, false);
     throw new Refusal(
       UPGRADE_ERRORS.rolledBack({ version: plan.from, reason: `${cause.message} (${cause.code})`, remedy: cause.hint }),
     );

@@ -3,7 +3,7 @@ import type { RunningOperation } from '../../../client/record/operation.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
 import { deadlineIn, pause } from '../../../system/deadline.ts';
 import { lockChains } from '../../lock-chains.ts';
-import type { Site } from '../journal.ts';
+import type { UpgradingMember } from '../journal.ts';
 
 type Progress = RunningOperation['progress'];
 
@@ -19,7 +19,7 @@ const AWAITED = `SELECT CASE WHEN a.wait_event = 'SyncRep' THEN 'a synchronous s
     LEFT JOIN pg_stat_activity b ON b.pid = waiter.blocked_by[1]`;
 
 export async function withNamedWaits<T>(
-  { member, context }: Site,
+  { member, context }: UpgradingMember,
   report: Progress,
   work: (progress: Progress) => Promise<T>,
 ): Promise<T> {

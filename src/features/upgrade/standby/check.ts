@@ -7,7 +7,7 @@ import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import type { Problem } from '../../../errors/problem.ts';
 import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type Host, hostOf } from '../../copies/host.ts';
+import { type Instance, localInstance } from '../../copies/instance.ts';
 import { refusedSettings } from '../../copies/server-settings.ts';
 import { readFacts } from '../check/facts.ts';
 import { checkMember } from '../check/member-check.ts';
@@ -20,13 +20,13 @@ const { layout, slot, notReady, ownArchive } = UPGRADE_ERRORS;
 const IN_PLACE = new Set<string>([layout, slot, notReady, ownArchive].map(({ code }) => code));
 
 /** Returns warnings, and throws Refusal. Only a running member can say what its databases need. */
-export async function checkStandby(next: Host): Promise<readonly string[]> {
+export async function checkStandby(next: Instance): Promise<readonly string[]> {
   const { context, member, binaries, dataDir, signal } = next;
   const to = binaries.majorVersion;
   const detail = await refusedSettings(next);
   if (detail !== undefined) throw new Refusal(UPGRADE_ERRORS.settings({ member: context.name, version: to, detail }));
   if (member.status()?.state !== 'running' || (await directoryVersion(dataDir)) === to) return [];
-  const old = await hostOf(context, signal);
+  const old = await localInstance(context, signal);
   const { template, extensions, libraries } = await readFacts(old);
   const needs = { template, extensions: [...extensions], libraries: [...libraries], bytes: 0 };
   const report = await checkMember(old, { step: 'check', id: randomUUID(), to, bin_dir: binaries.dir, ...needs });
@@ -36,7 +36,7 @@ export async function checkStandby(next: Host): Promise<readonly string[]> {
 }
 
 /** The old data stays beside the clone. */
-async function spaceProblems({ member, dataDir, context }: Host): Promise<readonly Problem[]> {
+async function spaceProblems({ member, dataDir, context }: Instance): Promise<readonly Problem[]> {
   const problems: Problem[] = [];
   const remedy = 'free some space, or start all members with the new programs and empty data directories';
   for (const { location, bytes } of await member.sql({ timeoutMs: SQL_MS }, (query) => query(SIZES))) {

@@ -9,10 +9,10 @@ import { deadlineIn, poll } from '../../../system/deadline.ts';
 import { withDefaultOptions } from '../../../system/libpq-defaults.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { readUpgradeFile, writeUpgradeFile } from '../../../system/upgrade-file.ts';
-import { type Host, hostOf, readView } from '../../copies/host.ts';
+import { type Instance, localInstance, readView } from '../../copies/instance.ts';
 import { copyForClone, unregister } from '../data/debian.ts';
 import { findPrograms } from '../data/programs.ts';
-import { recordPrograms, type Site } from '../journal.ts';
+import { recordPrograms, type UpgradingMember } from '../journal.ts';
 import type { SourceReport, SourceStep } from './api.ts';
 import { checkStandby } from './check.ts';
 
@@ -22,42 +22,42 @@ const POLL_MS = 50;
 
 /** Every step checks the cluster and its source again. */
 export async function followSource(
-  site: Site,
+  local: UpgradingMember,
   { step, to, bin_dir: binDir, system_id: confirmed }: SourceStep,
 ): Promise<SourceReport> {
-  const view = await readView(site);
+  const view = await readView(local);
   const obstacle = whyNotReplaceable(view);
   if (obstacle !== undefined) throw new Refusal(obstacle);
-  const source = await readSource(site, view);
+  const source = await readSource(local, view);
   if (source.major !== to)
     throw notReady(
       `it is a standby cluster, and its source runs PostgreSQL ${source.major}`,
       'upgrade the source first',
     );
   if (confirmed !== undefined && confirmed !== source.systemId)
-    throw notReady(`${site.context.name} finds other data at the source than the plan did`, 'check standby_cluster');
+    throw notReady(`${local.context.name} finds other data at the source than the plan did`, 'check standby_cluster');
   // A source that was lost and created again is empty, and this cluster may have the only copy.
-  if ((view.initialize.value || source.systemId) !== source.systemId && (await directoryVersion(site.dataDir)) === to)
+  if ((view.initialize.value || source.systemId) !== source.systemId && (await directoryVersion(local.dataDir)) === to)
     throw notReady(
       `it runs PostgreSQL ${to} already, and its source has other data`,
       "if the source's data is the right one, start all members with empty data directories",
     );
-  const next = { ...site, binaries: await findPrograms(site, to, binDir) };
+  const next = { ...local, binaries: await findPrograms(local, to, binDir) };
   if (step === 'check') return { system_id: source.systemId, warnings: await checkStandby(next) };
   await { prepare, commit }[step](next, source);
   return { system_id: source.systemId, warnings: [] };
 }
 
 /** The member keeps its version for now. */
-async function prepare({ context, dataDir, member, binaries, signal }: Host): Promise<void> {
+async function prepare({ context, dataDir, member, binaries, signal }: Instance): Promise<void> {
   const file = await readUpgradeFile(dataDir);
-  const major = file?.major ?? (await hostOf(context, signal)).binaries.majorVersion;
+  const major = file?.major ?? (await localInstance(context, signal)).binaries.majorVersion;
   const binDirs = { ...file?.binDirs, [binaries.majorVersion]: binaries.dir };
   await writeUpgradeFile(dataDir, member.runAs, { ...file, major, binDirs });
 }
 
 /** A member follows the version in etcd by itself. etcd shows none while the first clone is running or failing. */
-async function commit(next: Host, source: Source): Promise<void> {
+async function commit(next: Instance, source: Source): Promise<void> {
   const { context, dataDir, binaries, signal } = next;
   const { major } = source;
   await context.clusterStop({ id: source.systemId }).adoptSource(source);
@@ -72,7 +72,7 @@ function notReady(reason: string, remedy: string): Refusal {
 }
 
 /** Any member may be the one that clones the source, so each tries the connection that a clone needs. */
-async function readSource({ context, member, signal }: Site, { config }: ClusterView): Promise<Source> {
+async function readSource({ context, member, signal }: UpgradingMember, { config }: ClusterView): Promise<Source> {
   const { host: hosts = '', port = 0 } = config.value?.standbyCluster ?? {};
   const { database, replication } = member.config().postgresql;
   const failures: string[] = [];

@@ -6,7 +6,7 @@ import { deflateRaw, inflateRaw } from 'node:zlib';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type Host, within } from '../../copies/host.ts';
+import { type Instance, within } from '../../copies/instance.ts';
 
 const CIPHER = 'aes-256-gcm';
 const [NONCE_BYTES, TAG_BYTES] = [12, 16];
@@ -16,24 +16,24 @@ const POLL_MS = 50;
 const CREATE_KEY = `SELECT lo_from_bytea(0, sha256(uuid_send(gen_random_uuid()) || uuid_send(gen_random_uuid()) || uuid_send(gen_random_uuid()))) AS oid`;
 
 /** On the primary. The large object exists while `share` runs. */
-export async function withNewKey(host: Host, share: (key: Buffer, oid: number) => Promise<void>): Promise<void> {
-  const { member } = host;
+export async function withNewKey(local: Instance, share: (key: Buffer, oid: number) => Promise<void>): Promise<void> {
+  const { member } = local;
   const [row] = await member.sql({ timeoutMs: KEY_MS }, (query) => query(CREATE_KEY));
   const oid = Number(row?.['oid']);
   try {
-    await share(await readKey(host, oid), oid);
+    await share(await readKey(local, oid), oid);
   } finally {
     await member.sql({ timeoutMs: KEY_MS }, (query) => query('SELECT lo_unlink($1)', [oid]));
   }
 }
 
-export function readKey(host: Host, oid: number): Promise<Buffer> {
-  return host.member.sql({ timeoutMs: 2 * KEY_MS, signal: host.signal }, async (query) => {
+export function readKey(local: Instance, oid: number): Promise<Buffer> {
+  return local.member.sql({ timeoutMs: 2 * KEY_MS, signal: local.signal }, async (query) => {
     const look = async (): Promise<unknown> =>
       (await query('SELECT lo_get(oid) AS key FROM pg_largeobject_metadata WHERE oid = $1', [oid]))[0]?.['key'];
-    const key = await poll(look, POLL_MS, within(host, KEY_MS));
+    const key = await poll(look, POLL_MS, within(local, KEY_MS));
     if (Buffer.isBuffer(key)) return key;
-    throw transferFailure(`${host.context.name} did not replay the key within ${KEY_MS / 1000} s`);
+    throw transferFailure(`${local.context.name} did not replay the key within ${KEY_MS / 1000} s`);
   });
 }
 

@@ -6,11 +6,11 @@ import { removeTree, walkTree } from '../../../system/file-tree.ts';
 import type { FileOwner } from '../../../system/write-file.ts';
 import { placesOf } from '../data/directories.ts';
 import { databasesIn, linkBatch, nameBatches } from '../data/relation-files.ts';
-import type { Site } from '../journal.ts';
+import type { UpgradingMember } from '../journal.ts';
 import { transferFailure } from './channel.ts';
 import { type Manifest, type RelationGroup, relationFileOf } from './manifest.ts';
 import { programFailure } from '../../../system/run-program.ts';
-import { hasSucceeded } from '../../copies/host.ts';
+import { hasSucceeded } from '../../copies/instance.ts';
 
 export interface Target {
   readonly oldDir: string;
@@ -31,7 +31,7 @@ const FIRST_USER_NUMBER = 16_384;
 /** pg_largeobject and its index, which pg_upgrade links too. */
 const LINKED_CATALOGS = new Set([2613, 2683]);
 
-export async function targetOf({ dataDir, member, signal }: Site, major: number): Promise<Target> {
+export async function targetOf({ dataDir, member, signal }: UpgradingMember, major: number): Promise<Target> {
   const mode = (await stat(dataDir)).mode & 0o750;
   return { oldDir: dataDir, newDir: placesOf(dataDir, major).newDir, major, owner: member.runAs, mode, signal };
 }
@@ -43,8 +43,8 @@ export async function createDirectory({ mode, owner }: Target, dir: string): Pro
 }
 
 /** Links what pg_upgrade is expected to link in the default tablespace, while it is still running on the primary. */
-export async function linkEarly(site: Site, major: number): Promise<EarlyLinks> {
-  const target = await targetOf(site, major);
+export async function linkEarly(local: UpgradingMember, major: number): Promise<EarlyLinks> {
+  const target = await targetOf(local, major);
   const { oldDir, newDir } = target;
   const early: EarlyLinks = new Map();
   for (const dir of ['', 'base']) await createDirectory(target, join(newDir, dir));
@@ -55,7 +55,7 @@ export async function linkEarly(site: Site, major: number): Promise<EarlyLinks> 
     for await (const batch of nameBatches(join(oldDir, dir))) {
       const names = chooseEarly(batch, linked);
       if (names.length === 0) continue;
-      const result = await linkBatch(site, join(oldDir, dir), to, names);
+      const result = await linkBatch(local, join(oldDir, dir), to, names);
       if (!hasSucceeded(result)) throw transferFailure(programFailure('ln', result));
     }
   }

@@ -6,26 +6,26 @@ import { join } from 'node:path';
 import { allEnded } from '../../../system/all-ended.ts';
 import { linksIn } from '../../copies/places.ts';
 import { placesOf } from '../data/directories.ts';
-import type { Site } from '../journal.ts';
+import type { UpgradingMember } from '../journal.ts';
 import { transferFailure } from './channel.ts';
 import { chunksOf, type Manifest, MANIFEST, type Piece } from './manifest.ts';
 import { createDirectory, type EarlyLinks, linkRelations, pruneEarlyLinks, type Target, targetOf } from './links.ts';
 
 /** `fetch` returns an authenticated part. Without `early`, the new directory must not exist. The result is not flushed to disk. */
 export async function receive(
-  site: Site,
+  local: UpgradingMember,
   major: number,
   fetch: (name: string) => Promise<Buffer>,
   early?: EarlyLinks,
 ): Promise<void> {
   const manifest = parseManifest(await fetch('manifest-2'), major);
-  const target = await targetOf(site, major);
+  const target = await targetOf(local, major);
   if (early !== undefined) await pruneEarlyLinks(target, manifest, early);
   await createDirectories(target, manifest, new Set(early && ['', 'base', ...early.keys()]));
   const chunks = chunksOf(manifest);
   // Two at a time, so that the primary compresses one while the other travels.
   for (let first = 0; first < chunks.length; first += 2) {
-    site.signal.throwIfAborted();
+    local.signal.throwIfAborted();
     const batch = chunks
       .slice(first, first + 2)
       .map(async (pieces, index) => ({ pieces, data: await fetch(String(first + index)) }));

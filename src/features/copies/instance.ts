@@ -1,4 +1,4 @@
-// The member on which a restore runs.
+// This member's PostgreSQL instance, as a restore, a drill or an upgrade works with it.
 import { constants } from 'node:fs';
 import { lstat, readFile } from 'node:fs/promises';
 import type { ClusterView } from '../../core/model/cluster.ts';
@@ -18,7 +18,7 @@ export const BULK_MS = 7 * 86_400_000;
 /** How long to wait for an expiry, or for the rollback of a cancelled restore. */
 export const QUEUE_MS = 3_600_000;
 
-export interface Host {
+export interface Instance {
   readonly context: Pick<FeatureContext, Exclude<keyof FeatureContext, 'settings'>>;
   readonly member: LocalMember;
   /** Without symbolic links. */
@@ -35,11 +35,11 @@ export interface Host {
 }
 
 /** The directory that holds all parts of the copy, unless they are beside those of the member's data. */
-export function scratchDirOf({ drill, scratchDir }: Host): string | undefined {
+export function scratchDirOf({ drill, scratchDir }: Instance): string | undefined {
   return drill?.dir ?? scratchDir;
 }
 
-export async function hostOf(context: Host['context'], signal: AbortSignal): Promise<Host> {
+export async function localInstance(context: Instance['context'], signal: AbortSignal): Promise<Instance> {
   const { member, scope: cluster, name, clock } = context;
   if (member === undefined)
     throw new Refusal(RESTORE_ERRORS.noMember({ cluster, reason: `${name} has no PostgreSQL` }));
@@ -53,38 +53,38 @@ export async function hostOf(context: Host['context'], signal: AbortSignal): Pro
 }
 
 /** Throws Refusal if etcd is unreachable. */
-export async function readView({ context }: Pick<Host, 'context'>): Promise<ClusterView> {
+export async function readView({ context }: Pick<Instance, 'context'>): Promise<ClusterView> {
   return (await context.dcs.read(context.scope)).view;
 }
 
-export function within({ context, signal }: Host, budgetMs: number): Deadline {
+export function within({ context, signal }: Instance, budgetMs: number): Deadline {
   return deadlineIn(context.clock, budgetMs, signal);
 }
 
 /** The PostgreSQL parameters in /config and the member's file. */
-export function configuredParameters({ context, member }: Host): Readonly<Record<string, unknown>> {
+export function configuredParameters({ context, member }: Instance): Readonly<Record<string, unknown>> {
   return { ...context.cluster().view?.config.value?.parameters, ...member.config().postgresql.parameters };
 }
 
 /** Empty if it is not configured. */
-export function configuredParameter(host: Host, name: string): string {
-  const value = configuredParameters(host)[name];
+export function configuredParameter(local: Instance, name: string): string {
+  const value = configuredParameters(local)[name];
   return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean' ? String(value) : '';
 }
 
 /** The path of one of PostgreSQL's programs. */
-export function postgresProgram({ binaries, member }: Host, name: string): string {
+export function postgresProgram({ binaries, member }: Instance, name: string): string {
   return programIn(binaries.dir, name, member.config().postgresql);
 }
 
-/** Runs a program as the PostgreSQL account. One that `fills` a directory is killed by the next attempt if the host dies. */
+/** Runs a program as the PostgreSQL account. One that `fills` a directory is killed by the next attempt if the feature host dies. */
 export function runAsPostgres(
-  host: Host,
+  local: Instance,
   { fills, ...run }: Omit<ProgramRun, 'runAs' | 'deadline'> & { readonly fills?: string },
   budgetMs = BULK_MS,
 ): Promise<ProgramResult> {
   const env = { ...run.env, ...(fills !== undefined && writerMark(fills)) };
-  return runProgram({ ...run, env, runAs: host.member.runAs, deadline: within(host, budgetMs) });
+  return runProgram({ ...run, env, runAs: local.member.runAs, deadline: within(local, budgetMs) });
 }
 
 export function hasSucceeded({ kind, code }: ProgramResult): boolean {
@@ -92,12 +92,12 @@ export function hasSucceeded({ kind, code }: ProgramResult): boolean {
 }
 
 /** Reads a file that the PostgreSQL account controls. Only that account follows a link, which could name one of root's files. */
-export async function readAsPostgres(host: Host, path: string): Promise<string | undefined> {
+export async function readAsPostgres(local: Instance, path: string): Promise<string | undefined> {
   if (!(await exists(path))) return undefined;
   if (!(await lstat(path)).isSymbolicLink())
     return readFile(path, { encoding: 'utf8', flag: constants.O_RDONLY | constants.O_NOFOLLOW });
   let text = '';
   const onStdout = (chunk: string): void => void (text += chunk);
-  if (hasSucceeded(await runAsPostgres(host, { program: 'cat', args: ['--', path], onStdout }, 10_000))) return text;
+  if (hasSucceeded(await runAsPostgres(local, { program: 'cat', args: ['--', path], onStdout }, 10_000))) return text;
   throw new Refusal(RESTORE_ERRORS.linkUnreadable({ path }));
 }

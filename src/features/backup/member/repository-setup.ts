@@ -38,7 +38,7 @@ const SETUP_MS = 20_000;
 /** A secret file or the program may change without a change of settings. */
 const REFRESH_MS = { working: 60_000, failing: 3_000 };
 
-export class Setup {
+export class RepositorySetup {
   readonly name: RepositoryName;
   /** Has this repository's settings, directory and keys. */
   readonly context: BackupContext;
