@@ -51,7 +51,7 @@ import { ChecksumWatch } from './observe/health/checksum-watch.ts';
 import { ServerProbe } from './observe/health/server-probe.ts';
 import { SmartShutdown } from './observe/health/smart-shutdown.ts';
 import { manualPromotionOf } from './observe/status/manual-promotion.ts';
-import { jobHas } from '../core/model/job-kinds.ts';
+import { jobHas, RELOADING_JOBS } from '../core/model/job-kinds.ts';
 import { AheadWatch } from './observe/health/ahead-watch.ts';
 import { LostFilesWatch } from './observe/storage/lost-files-watch.ts';
 import { isCrashedPrimary } from '../core/recovery/divergence.ts';
@@ -59,7 +59,6 @@ import { FitnessChecks } from './fitness-checks.ts';
 import { BacklogArchiver } from './jobs/archiving/backlog-archiver.ts';
 
 const LOOK_MS = 1_000;
-const RELOADING_JOBS: ReadonlySet<Job['kind']> = new Set(['follow', 'cutOff', 'promote']);
 const UNRESPONSIVE = POSTGRES_ERRORS.fileSystemUnresponsive();
 
 /** The adapter for the PostgreSQL server that this agent manages. */

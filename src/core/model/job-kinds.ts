@@ -69,6 +69,9 @@ export const JOB_KINDS: Readonly<Record<JobKind, JobProperties>> = {
   setAside: { activity: 'moving the data directory aside', traits: ['serverDown'] },
 };
 
+/** These jobs make the server reload its configuration. */
+export const RELOADING_JOBS: ReadonlySet<Job['kind']> = new Set(['follow', 'cutOff', 'promote']);
+
 /** Whether a job has a trait; false if there is no job. A restart of the primary also has the traits of starting one. */
 export function jobHas(job: Job | undefined, trait: JobTrait): boolean {
   if (job === undefined) return false;
