@@ -21,7 +21,7 @@ interface ReleaseCheck {
 const LIVENESS_MS = 3_000;
 /** An updated agent answers requests shortly before it replaces the key of its predecessor. */
 const REPLACED_WITHIN_MS = 5_000;
-/** Up to 0.12, a member key names no release. Only 0.8 and older can be told apart, because they lack this capability. */
+/** Up to 0.12, a member key names no release. Only 0.8 and older can be recognized, because they lack this capability. */
 const CAPABILITY_SINCE_0_9 = 'keeps-backups';
 
 /** Only warns if PostgreSQL is running here: without an agent, the guard would kill a primary. */
