@@ -5,6 +5,7 @@ import { SHOP_SIZE } from '../lab/busy-shop/busy-shop.ts';
 import { namespacesMissing } from '../lab/network/namespaces.ts';
 import { isSyncMode, type SyncMode } from '../lab/cluster/member-config.ts';
 import { type ProductName, PRODUCTS } from '../src/local/cluster/product.ts';
+import { COMMAND_IDS, measureCommands } from './commands/measure.ts';
 import { CRASH_IDS, measureCrashes } from './crash/measure.ts';
 import { crashTables } from './crash/tables.ts';
 import { measureDrivers } from './drivers.ts';
@@ -55,6 +56,7 @@ const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--m
        npm run bench -- table-checks [--sizes 10000]
        npm run bench -- import   [--runs N] [--sizes 200,2048 (MB)]
        npm run bench -- dump-restore [--runs N] [--only ${DUMP_PARTS.join(',')}] [--sizes N,N]
+       npm run bench -- commands [--runs N] [--baseline CHECKOUT] [--only ID,ID]
        npm run bench -- report
 Starts clusters on this machine, measures them and removes them. Results are appended to --journal (build/bench/runs.jsonl).
 report turns the journal's failover runs into build/bench/report.md. --json FILE also writes the results of this run to FILE.
@@ -75,6 +77,8 @@ outages gives the README's primary 10 switchovers, 10 kills and 10 power cuts, a
 Its --plain adds a cluster without a bucket.
 outages --busy runs each event 3 times in a shop with ${SHOP_SIZE.totalMB} MB, of which ${SHOP_SIZE.hotMB} MB are in use, on limited disks. --scale multiplies
 the total. Without --only, the baseline runs idle, warm and writes. --seconds is the time of an idle run. Logs go to traces/.
+commands times kornakctl and the dashboard on a node and over SSH. Its --baseline is measured instead of this build.
+Conditions and commands: ${COMMAND_IDS.join(', ')}
 stack also measures the default paths of Autobase and Pigsty. Its --baseline prints other settings for jdbc and asyncpg.
 drivers --routed puts the nodes in three subnets, and compares the local proxy with the virtual IP.
 stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary,
@@ -300,6 +304,14 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
       only: faults(DUMP_PARTS),
       sizes: values.sizes === undefined ? undefined : sizes([]),
       runs: count(values.runs ?? '2', '--runs'),
+      journal,
+      say,
+    }),
+  commands: () =>
+    measureCommands({
+      runs: count(values.runs ?? '3', '--runs'),
+      only: faults(COMMAND_IDS),
+      baseline: values.baseline,
       journal,
       say,
     }),
