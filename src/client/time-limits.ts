@@ -26,7 +26,7 @@ export function silenceOf(
   budgetMs: number,
   startMs: number,
 ): { readonly isLate: boolean; readonly detail: string } {
-  if (reply.kind === 'late') return { isLate: true, detail: lateText(budgetMs) };
+  if (reply.kind === 'late') return { isLate: true, detail: lateText(reply.limitMs ?? budgetMs) };
   const isLate = reply.isUnsent === true && performance.now() - startMs >= CONNECT_MS - TIMER_SLACK_MS;
   return { isLate, detail: isLate ? lateText(CONNECT_MS) : reply.why };
 }

@@ -10,6 +10,7 @@ import { ownVersion } from '../../src/client/own-version.ts';
 const ROOT = join(import.meta.dirname, '../..');
 const NODE_CTL = `#!/bin/bash
 cd "$HOST_DIR"
+echo "$*" >>starts
 [ "$1" != --version ] || exec cat version
 [ "$3" != show-config ] || exec test ! -e isolated
 shift 2
@@ -79,6 +80,26 @@ test.each([
 ])('the first node is passed over if it %s', { timeout: 18_000 }, async (_name, cause) => {
   cause();
   expect(await run('ctl pause')).toMatchObject({ code: 0, stdout: 'pg2\n' });
+  expect(await run('ctl list')).toMatchObject({ code: 0, stdout: 'pg2\n' });
+});
+
+test('for a command that only reads, kornakctl starts only on the first node, if that is healthy', async () => {
+  write('package.json', JSON.stringify({ version: ownVersion() }, undefined, 2));
+  expect(await run('ctl list')).toEqual({ code: 0, stdout: 'pg1\n', stderr: '' });
+  expect(read('pg1/starts')).toMatch(/^.* show-config\n.* list\n$/);
+  expect([...readdirSync(join(dir, 'pg2')), ...readdirSync(join(dir, 'pg3'))]).not.toContain('starts');
+});
+
+test('a command that only reads finds the one node that can read etcd', async () => {
+  write('pg1/isolated');
+  write('pg2/isolated');
+  expect(await run('ctl list')).toMatchObject({ code: 0, stdout: 'pg3\n' });
+});
+
+test.each(['list', 'pause'])('%s does not run if it cannot be sent to the node', async (command) => {
+  write('bin/base64', '#!/bin/sh\necho "No space left on device" >&2; exit 1');
+  const { code, stdout, stderr } = await run(`ctl ${command}`);
+  expect([code, stdout, stderr]).toEqual([1, '', expect.stringMatching(/KN2033.*No space left/)]);
 });
 
 test('a command that only reads does not wait for a silent node', { timeout: 18_000 }, async () => {

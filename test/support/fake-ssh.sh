@@ -16,5 +16,10 @@ if [[ $command != *run.sh* ]]; then
   sed "$moves" | sh -c "$command"
   exit
 fi
+job=$(grep -o "$HOSTS/run/kornakctl[0-9a-f-]*" <<<"$command")
+until [ -e "$job/ready" ]; do
+  [ $SECONDS -lt 10 ] || exit 255
+  sleep 0.01
+done
 find "$HOSTS/run" -maxdepth 2 -type f -exec sed -i "$moves" {} +
 exec sh -c "$command"

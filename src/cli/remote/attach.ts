@@ -1,4 +1,4 @@
-// Runs a staged job, and connects it to this process's input, output and signals.
+// Runs a job once it is staged, and connects it to this process's input, output and signals.
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
@@ -11,6 +11,8 @@ const STARTED = 'kornakctl-started;';
 const SSH_FAILED = 255;
 const SIGNAL_MS = 15_000;
 const PS_MS = 5_000;
+/** Runs run.sh once stage.sh has finished, or gives up after a minute. Its first argument is the job's directory. */
+const WHEN_READY = `until [ -e "$1/ready" ]; do [ $SECONDS -lt 60 ] || exit ${SSH_FAILED}; sleep 0.005; done; . "$1/run.sh"`;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 interface Sinks {
@@ -43,7 +45,7 @@ function startSsh({ dir, input, tunnel, mayChange }: Job, connection: Connection
     flags.push('-o', 'ExitOnForwardFailure=yes', '-L', `127.0.0.1:${tunnel.local}:127.0.0.1:${tunnel.remote}`);
   // A change runs to its end if the connection is lost, but a dashboard or a watch must not stay behind.
   const onEndOfInput = hasTerminal || mayChange || input !== 'nothing' ? 'continue' : 'hangup';
-  const args = sshArguments(connection, flags, ['bash', `${dir}/run.sh`, dir, STARTED, onEndOfInput]);
+  const args = sshArguments(connection, flags, ['bash', '-c', WHEN_READY, 'run.sh', dir, STARTED, onEndOfInput]);
   if (hasTerminal) return spawn('ssh', args, { stdio: ['inherit', 'pipe', 'pipe'] });
   // In this process group, Ctrl-C would end ssh and leave the command running.
   const child = spawn('ssh', args, { detached: true });

@@ -13,8 +13,11 @@ import { Refusal } from '../../system/refusal.ts';
 import { failureOf, nodeScript } from './node-script.ts';
 
 const SURVEY_MS = 30_000;
-/** How long the other hosts get once a node is usable. One of them may know that a recovery has left that node out. */
-const GRACE_MS = 3_000;
+/**
+ * How long the other hosts get once a node is usable. One of them may know that a recovery has left that node out. Within these limits,
+ * it is as long as the node itself took.
+ */
+const GRACE_MS = { min: 1_000, max: 3_000 };
 const RECOVERY = z.object({ id: z.string(), lost: z.array(z.object({ address: z.string() })) });
 const WINDOW = z.object({ report: z.object({ round: z.string() }), turn: z.object({}).optional() });
 
@@ -23,7 +26,9 @@ interface Answer {
   /** Why it cannot run the command. */
   readonly defect?: string | undefined;
   readonly version?: string | undefined;
+  /** After a brief survey, this is only assumed. */
   readonly readsEtcd?: boolean;
+  readonly isBrief?: boolean;
   readonly hasAgent?: boolean;
   readonly recovery?: z.infer<typeof RECOVERY> | undefined;
   readonly window?: z.infer<typeof WINDOW> | undefined;
@@ -46,16 +51,20 @@ export async function chooseNode(wish: Wish, shellFor: ShellFor, warn: (text: st
   if (wanted.length === 0)
     throw new Refusal(REMOTE_ERRORS.unknownNode({ name: on ?? '', names: nodes.map(({ name }) => name).join(', ') }));
   const answers = await survey(on === undefined ? spec.hosts : wanted, wish, shellFor);
-  const rank = ({ readsEtcd, hasAgent, version }: Answer): number =>
-    4 * Number(readsEtcd) + 2 * Number(hasAgent) + Number(version === wish.version);
-  const [chosen] = answers
-    .filter(isUsable)
-    .toSorted((a, b) => windowOf(b, wish).localeCompare(windowOf(a, wish)) || rank(b) - rank(a));
+  const chosen = bestOf(answers, wish);
   const defects = answers.flatMap(({ host, defect }) => (defect === undefined ? [] : `${hostLabel(host)}: ${defect}`));
   if (chosen === undefined)
     throw new Refusal(REMOTE_ERRORS.noNode({ cluster: spec.name, detail: defects.map((it) => `\n  ${it}`).join('') }));
   if (defects.length > 0) warn(`running on ${chosen.host.name}; skipped ${defects.join('; ')}`);
   return chosen;
+}
+
+function bestOf(answers: readonly Answer[], wish: Wish): Answer | undefined {
+  const rank = ({ readsEtcd, hasAgent, version }: Answer): number =>
+    4 * Number(readsEtcd) + 2 * Number(hasAgent) + Number(version === wish.version);
+  return answers
+    .filter(isUsable)
+    .toSorted((a, b) => windowOf(b, wish).localeCompare(windowOf(a, wish)) || rank(b) - rank(a))[0];
 }
 
 /** The start of the latest maintenance window that the node can show or resume. Only the node whose update stopped can resume it. */
@@ -68,23 +77,42 @@ function isUsable({ host, defect }: Answer): boolean {
   return defect === undefined && host.roles.includes('database');
 }
 
+/** For a command that only reads, the other nodes try etcd only if the first one may not be the best. */
 async function survey(hosts: readonly Host[], wish: Wish, shellFor: ShellFor): Promise<readonly Answer[]> {
-  const answers = hosts.map((host): Answer => ({ host, defect: 'no answer in time' }));
+  const answers = new Map(hosts.map((host): [Host, Answer] => [host, { host, defect: 'no answer in time' }]));
+  const known = (): readonly Answer[] => withRecovery([...answers.values()]);
   const windowState = wish.isForWindow === true ? [WINDOW_PATHS.state] : [];
-  const script = nodeScript('cli/remote/survey.sh', PATHS.manifest, RECORD_PATH, PATHS.member, ...windowState);
-  const asked = hosts.map(async (host, index) => {
-    answers[index] = answerOf(host, wish.spec.name, await shellFor(host).run(script, SURVEY_MS));
-  });
+  const ask = async (host: Host, depth: 'full' | 'brief'): Promise<void> => {
+    const script = nodeScript('cli/remote/survey.sh', PATHS.manifest, RECORD_PATH, PATHS.member, depth, ...windowState);
+    answers.set(host, answerOf(host, wish.spec.name, await shellFor(host).run(script, SURVEY_MS)));
+  };
+  if (wish.mayChange) {
+    // A change must not reach an abandoned etcd only because the survivor was slow.
+    await Promise.all(hosts.map((host) => ask(host, 'full')));
+    return known();
+  }
+  const [first] = hostsWith('database', hosts);
+  const asked = hosts.map((host) => ask(host, host === first ? 'full' : 'brief'));
+  await withGrace(asked, () => known().some(isUsable));
+  if (bestOf(known(), wish)?.isBrief !== true) return known();
+  const candidates = known().filter((answer) => isUsable(answer) && answer.isBrief === true);
+  const askedAgain = candidates.map(({ host }) => ask(host, 'full'));
+  await withGrace(askedAgain, () => known().some((answer) => isUsable(answer) && answer.isBrief !== true));
+  return known();
+}
+
+/** Waits for every answer, or for the grace period after one that is enough. */
+async function withGrace(asked: readonly Promise<void>[], isEnough: () => boolean): Promise<void> {
+  const startMs = performance.now();
   const everyAnswer = Promise.all(asked);
   const graces = asked.map(async (answered) => {
     await answered;
-    if (!withRecovery(answers).some(isUsable)) await everyAnswer;
-    await setTimeout(GRACE_MS, undefined, { ref: false });
-    if (!withRecovery(answers).some(isUsable)) await everyAnswer;
+    if (!isEnough()) await everyAnswer;
+    const graceMs = Math.min(Math.max(performance.now() - startMs, GRACE_MS.min), GRACE_MS.max);
+    await setTimeout(graceMs, undefined, { ref: false });
+    if (!isEnough()) await everyAnswer;
   });
-  // A change must not reach an abandoned etcd only because the survivor was slow.
-  await Promise.race([everyAnswer, ...(wish.mayChange ? [] : graces)]);
-  return withRecovery(answers);
+  await Promise.race([everyAnswer, ...graces]);
 }
 
 /** A machine that was declared lost does not know it, and may have an etcd of its own. */
@@ -110,7 +138,8 @@ function decodeSurvey(host: Host, cluster: string, output: string): Answer {
     host,
     version,
     defect: version === undefined && host.roles.includes('database') ? 'kornakctl does not run there' : undefined,
-    readsEtcd: etcd === 'yes',
+    readsEtcd: etcd === 'yes' || etcd === 'unasked',
+    isBrief: etcd === 'unasked',
     hasAgent: agent === 'yes',
     recovery: RECOVERY.safeParse(recordFromJson(recovery)).data,
     window: WINDOW.safeParse(recordFromJson(window)).data,

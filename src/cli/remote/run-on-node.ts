@@ -49,9 +49,11 @@ export async function runOnNode(request: Request, terminal: Terminal): Promise<n
     const options = sshOptions(spec.ssh, controlDir);
     const connection = { shell: shellFor(host), options, destination: host.sshHost ?? host.address };
     const run = { request, job, node: host.name, connection };
-    await stage(run);
+    const staging = stage(run);
+    // Overlapping the two saves round trips. But after a failure to stage a change, it must be certain that nothing has run.
+    if (job.mayChange || job.inputs.size > 0) await staging;
     terminal.progress(undefined);
-    const code = await execute(run);
+    const [code] = await Promise.all([execute(run), staging]);
     if (code !== 0 && version !== wish.version)
       terminal.talk(`Note: this ran on ${host.name} with Kornak ${version}; this machine has ${wish.version}.`);
     if (!job.mayChange) return code;

@@ -57,13 +57,25 @@ const MEMBERSHIP_COLUMNS = `r.rolname::text AS name,
 const ROLE_COLUMNS = `${MEMBERSHIP_COLUMNS}, r.oid::text, r.rolpassword AS verifier, shobj_description(r.oid, 'pg_authid') AS comment,
     concat('CONNECTION LIMIT ', rolconnlimit, ' VALID UNTIL ' || quote_literal(rolvaliduntil)) AS limits,
     ARRAY(SELECT DISTINCT pg_get_userbyid(roleid)::text FROM pg_auth_members WHERE member = r.oid AND admin_option ORDER BY 1) AS "adminOf",
-    ARRAY(SELECT DISTINCT datname::text FROM pg_database, aclexplode(datacl) a WHERE a.grantee = r.oid ORDER BY 1) AS "grantedOn",
-    ARRAY(SELECT DISTINCT d.datname::text FROM pg_database d WHERE d.datdba = r.oid OR EXISTS (
-      SELECT FROM pg_shdepend s WHERE s.dbid = d.oid AND s.refclassid = 'pg_authid'::regclass AND s.refobjid = r.oid
-    ) ORDER BY 1) AS "neededIn",
-    ARRAY(SELECT DISTINCT d.datname::text FROM pg_shdepend s JOIN pg_database d ON d.oid = s.dbid
-      WHERE s.refclassid = 'pg_authid'::regclass AND s.refobjid = r.oid AND (s.deptype = 'r' OR s.classid = 'pg_user_mapping'::regclass
-        OR s.deptype = 'a' AND (s.objsubid <> 0 OR s.classid NOT IN ('pg_class'::regclass, 'pg_namespace'::regclass))) ORDER BY 1) AS "namedIn"`;
+    coalesce(granted.names, '{}') AS "grantedOn", coalesce(needed.names, '{}') AS "neededIn", coalesce(named.names, '{}') AS "namedIn"`;
+
+/** Joins the databases of each role, from rows of a role and a database. A subquery for each role would read all databases again. */
+function databasesByRole(alias: string, pairs: string): string {
+  return `LEFT JOIN (SELECT roleid, array_agg(DISTINCT datname::text ORDER BY datname::text) AS names
+    FROM (${pairs}) pairs (roleid, datname) GROUP BY roleid) ${alias} ON ${alias}.roleid = r.oid`;
+}
+
+const DEPENDENCIES = `SELECT refobjid, datname FROM pg_shdepend s JOIN pg_database d ON d.oid = s.dbid WHERE refclassid = 'pg_authid'::regclass`;
+
+const ROLE_JOINS = [
+  databasesByRole('granted', 'SELECT grantee, datname FROM pg_database, aclexplode(datacl)'),
+  databasesByRole('needed', `SELECT datdba, datname FROM pg_database UNION ${DEPENDENCIES}`),
+  databasesByRole(
+    'named',
+    `${DEPENDENCIES} AND (s.deptype = 'r' OR s.classid = 'pg_user_mapping'::regclass
+      OR s.deptype = 'a' AND (s.objsubid <> 0 OR s.classid NOT IN ('pg_class'::regclass, 'pg_namespace'::regclass)))`,
+  ),
+].join('\n');
 
 const VERSION = `SELECT current_setting('server_version_num')::int / 10000 AS major`;
 
@@ -97,15 +109,15 @@ export function reachedBy(catalog: Memberships, name: string): ReadonlySet<strin
 }
 
 export function readCatalog(sql: RunSql): Promise<Catalog> {
-  return readRoles(sql, ROLE_COLUMNS, SQL_TIMEOUT_MS) as Promise<Catalog>;
+  return readRoles(sql, ROLE_COLUMNS, SQL_TIMEOUT_MS, ROLE_JOINS) as Promise<Catalog>;
 }
 
 export function readMemberships(sql: RunSql, timeoutMs: number): Promise<Memberships> {
   return readRoles(sql, MEMBERSHIP_COLUMNS, timeoutMs);
 }
 
-function readRoles(sql: RunSql, columns: string, timeoutMs: number): Promise<Memberships> {
-  const roles = `SELECT ${columns} FROM pg_authid r WHERE r.rolname !~ '^pg_' ORDER BY name`;
+function readRoles(sql: RunSql, columns: string, timeoutMs: number, joins = ''): Promise<Memberships> {
+  const roles = `SELECT ${columns} FROM pg_authid r ${joins} WHERE r.rolname !~ '^pg_' ORDER BY name`;
   return sql({ timeoutMs }, async (query) => ({
     majorVersion: Number((await query(VERSION))[0]?.['major']),
     roles: (await query(roles)) as unknown as Memberships['roles'],

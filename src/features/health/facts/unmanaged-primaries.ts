@@ -1,6 +1,7 @@
 // Finds the members whose agent does not answer, but whose PostgreSQL is running as a primary.
 import { periodic, withPath } from '../../../api/client.ts';
 import { addressOf } from '../../../api/status/cluster-document.ts';
+import { orAfter } from '../../../client/time-limits.ts';
 import { hostPortText } from '../../../config/values/address.ts';
 import { withConnection } from '../../../postgres/access/sql/sql-connection.ts';
 import { deadlineIn } from '../../../system/deadline.ts';
@@ -10,9 +11,11 @@ import type { UnmanagedPrimary } from './inspection.ts';
 type Context = Pick<FeatureContext, 'name' | 'scope' | 'cluster' | 'callApi' | 'clock'>;
 
 const AGENT_MS = 1_000;
+/** After this, PostgreSQL is asked too, so that a dead host does not cost both limits in turn. */
+const HEAD_START_MS = 400;
 const PEER_MS = 1_500;
 
-/** Connects only to addresses that a member has published, and only if its agent cannot be asked. */
+/** Connects only to addresses that a member has published, and only if its agent does not answer promptly. */
 export async function unmanagedPrimaries(
   context: Context,
   member: LocalMember,
@@ -30,11 +33,12 @@ export async function unmanagedPrimaries(
   );
   const found = others.map(async ([name, connUrl]) => {
     const url = withPath(apiUrls[name] ?? '', '/liveness');
-    const reply =
-      url === undefined ? undefined : await periodic(context.callApi)({ method: 'GET', url, budgetMs: AGENT_MS });
+    const asking =
+      url === undefined ? undefined : periodic(context.callApi)({ method: 'GET', url, budgetMs: AGENT_MS });
+    const hasAgent = Promise.resolve(asking).then((reply) => reply?.kind === 'answered');
     const { host, port } = addressOf(connUrl);
-    if (reply?.kind === 'answered' || host === undefined || port === undefined) return [];
-    const isPrimary = await isPrimaryOfCluster(context, member, { host, port });
+    if ((await orAfter(hasAgent, HEAD_START_MS, false)) || host === undefined || port === undefined) return [];
+    const isPrimary = (await isPrimaryOfCluster(context, member, { host, port })) && !(await hasAgent);
     return isPrimary ? [{ member: name, address: hostPortText({ host, port }) }] : [];
   });
   return (await Promise.all(found)).flat();

@@ -29,8 +29,8 @@ export interface DoctorAccess extends Access {
 
 const TIMEOUT_MS = 10_000;
 const TIMEOUT_MS_MAX = 600_000;
-/** Shares of the timeout. `total` leaves time to start and to print. */
-const SHARES = { total: 0.75, etcd: 0.5, members: 0.25, document: 0.4 };
+/** Shares of the timeout. `total` leaves time to start and to print. A dead host is given up after `handshake`. */
+const SHARES = { total: 0.75, etcd: 0.4, members: 0.25, document: 0.4, handshake: 0.2 };
 const CLOCK_MS = 1_000;
 
 interface Run {
@@ -49,7 +49,12 @@ export async function gatherSnapshot(
 ): Promise<{ readonly snapshot: Snapshot; readonly found: FoundMembers }> {
   const timeoutMs = Math.min(wantedMs, TIMEOUT_MS_MAX);
   const endMs = performance.now() + SHARES.total * timeoutMs;
-  const run: Run = { access, timeoutMs, leftMs: () => Math.max(1, Math.round(endMs - performance.now())), skipped: [] };
+  const run: Run = {
+    access: { ...access, callApi: (call) => access.callApi({ ...call, handshakeMs: SHARES.handshake * timeoutMs }) },
+    timeoutMs,
+    leftMs: () => Math.max(1, Math.round(endMs - performance.now())),
+    skipped: [],
+  };
   const fromEtcd = examineEtcd(cluster, run);
   const found = await findMembers(cluster, access, apiUrls, SHARES.members * timeoutMs);
   const [{ etcd, served }, members, routing, backup, certificates, hasEtcd, clientProbe] = await Promise.all([
