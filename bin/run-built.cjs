@@ -23,8 +23,10 @@ function ignoreWasmOutOfMemory() {
 
 async function run(program, args) {
   if (program === 'cli') {
-    const command = require('./command-name.cjs').commandName(args);
-    for (const name of command === 'list' ? ['list', 'cli'] : ['cli']) {
+    const { commandName, seemsRemote } = require('./command-name.cjs');
+    const command = commandName(args);
+    const isSmall = (command === 'list' || command === 'show-config') && !seemsRemote(args, process.env);
+    for (const name of isSmall ? ['list', 'cli'] : ['cli']) {
       const script = nodePath.join(root, `dist/bundle/${name}.cjs`);
       if (!existsSync(script)) break;
       const exitCode = await require('./run-script.cjs').runScript(script, command, args);

@@ -1,9 +1,11 @@
 // Times the commands that only show something, and the dashboard's pages. One cluster serves for all conditions.
+import { parse, stringify } from 'yaml';
 import { installedMissing } from '../../lab/installed/cluster.ts';
 import { startSshd } from '../../lab/installed/ssh.ts';
 import { PATRONI, kornakAt } from '../../src/local/cluster/product.ts';
 import { PACKAGE_ROOT } from '../../src/local/paths.ts';
 import { programsMissing } from '../../lab/process/programs-missing.ts';
+import { PATHS } from '../../src/setup/render/layout.ts';
 import { shellCommand } from '../../src/system/shell-quote.ts';
 import type { Journal } from '../journal.ts';
 import { createLargeCatalog } from './large-catalog.ts';
@@ -113,9 +115,12 @@ async function timeCommands({ site, runs, wants, note }: Round, node: Place, all
   }
 }
 
-/** patronictl reads the same member file and the same keys in etcd. */
+/** patronictl reads the same keys in etcd. It would refuse some of Kornak's settings, so it gets only those that it needs. */
 async function timePatroni({ site, wants, note }: Round): Promise<void> {
   if (!wants('list') || PATRONI.missing() !== undefined) return;
-  const script = shellCommand(...PATRONI.ctl('/etc/kornak/kornak.yml', 'list'));
-  note(PATRONI_LIST, 'node', await timeScript(onNode(site.cluster.at('pg1')), script, REFERENCE_RUNS));
+  const node = site.cluster.at('pg1');
+  const { scope, namespace, etcd3 } = parse(await node.run(`cat ${PATHS.member}`)) as Record<string, unknown>;
+  await node.run('cat > patronictl.yml', stringify({ scope, namespace, etcd3 }));
+  const script = shellCommand(...PATRONI.ctl('patronictl.yml', 'list'));
+  note(PATRONI_LIST, 'node', await timeScript(onNode(node), script, REFERENCE_RUNS));
 }

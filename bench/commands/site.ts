@@ -1,6 +1,6 @@
 // The README's cluster, and the two places from which an operator types commands.
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { InstalledCluster } from '../../lab/installed/cluster.ts';
 import { type InstalledNode, OPERATOR_DIR } from '../../lab/installed/node.ts';
 import { startSsh } from '../../lab/installed/ssh.ts';
@@ -47,7 +47,7 @@ export async function openSite(checkout: string): Promise<Site> {
   try {
     await copyPackage(checkout, installed);
     cluster = await InstalledCluster.create(FILE, installed, { links: BETWEEN_ZONES });
-    await takeFirstBackup(await cluster.primary());
+    await prepare(await cluster.primary());
     return { ...(await connectOperator(cluster, installed)), cluster, remove };
   } catch (error) {
     await remove();
@@ -61,9 +61,11 @@ async function copyPackage(checkout: string, target: string): Promise<void> {
   await runChecked(['sh', '-c', copy, target, ...PACKAGE_PARTS.map((name) => join(checkout, name))]);
 }
 
-/** It would otherwise start by itself during the measurement. */
-async function takeFirstBackup(primary: InstalledNode): Promise<void> {
-  await primary.run('install -d -o postgres -g postgres backups');
+/** Gives the commands something to show. The first backup would otherwise start by itself during the measurement. */
+async function prepare(primary: InstalledNode): Promise<void> {
+  await primary.run(`install -d -o postgres -g postgres backups dumps
+    kornakctl edit-config --force --set kornak.dump.path=${OPERATOR_DIR}/dumps`);
+  await primary.sql('CREATE EXTENSION pg_stat_statements', 'postgres');
   await until('the first backup is complete', () => primary.run('kornakctl backup create'), FIRST_BACKUP_MS);
 }
 
@@ -73,7 +75,15 @@ async function connectOperator(
 ): Promise<Pick<Site, 'operator' | 'login'>> {
   const config = await startSsh(cluster);
   cluster.network.setDistance(cluster.app, OPERATOR_ROUND_TRIP_MS);
-  const enter = [...cluster.app.enter, 'env', '-C', cluster.dir, 'bash', '--norc', '-c'];
+  const environment = [
+    'env',
+    '-i',
+    '-C',
+    cluster.dir,
+    'LANG=C.UTF-8',
+    `PATH=${dirname(process.execPath)}:/usr/bin:/bin`,
+  ];
+  const enter = [...cluster.app.enter, ...environment, 'bash', '--norc', '-c'];
   return {
     operator: {
       ctl: `${shellQuote(join(installed, 'bin/kornakctl'))} -c cluster.yml`,

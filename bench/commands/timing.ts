@@ -3,14 +3,14 @@ import { run } from '../../src/local/process/run.ts';
 import { summarise } from '../summary.ts';
 import type { Place } from './site.ts';
 
-/** Left out: `operations show`, `operations follow` and `divergence show`, which need a record to show. */
+/** Left out: `operations show`, `operations follow`, `divergence show` and `setup window`, which need a record to show. */
 export const COMMANDS = [
   'list',
   'topology',
   'doctor',
   'check',
   'explain',
-  'recover',
+  'recover --plan',
   'events',
   'history',
   'show-config',
@@ -31,14 +31,13 @@ export const COMMANDS = [
   'haproxy generate',
   'firewall --format nftables',
   'monitoring generate monitoring --force',
-  'setup window',
   ...['load', 'growth', 'replication', 'wal', 'slots', 'connections', 'queries', 'tables', 'locks', 'advice'].map(
     (view) => `stats ${view}`,
   ),
 ];
 
 /** What a command prints when a part of its work has run out of time. */
-const OUT_OF_TIME = /in time|time ran out|ran out of time|took longer than|timed out/;
+const OUT_OF_TIME = /Not checked:|within the time limit|The advice for .* is incomplete/;
 /** `doctor` and `check` report their findings with the codes up to this one. */
 const FINDINGS_CODE_MAX = 2;
 

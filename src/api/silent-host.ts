@@ -1,5 +1,5 @@
 import { isIP, type Socket } from 'node:net';
-import { afterReading } from './http/after-reading.ts';
+import { afterReading } from '../system/after-reading.ts';
 
 /**
  * Calls `onSilence` if `host` leaves a new socket's TCP handshake unanswered. The kernel answers that, so a busy host is not silent.

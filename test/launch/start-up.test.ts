@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { PACKAGE_ROOT } from '../../src/local/paths.ts';
 
 /** zod is part of the bundle, so only its global variable shows that it has run. */
@@ -15,6 +16,19 @@ function run(...args: string[]) {
 test('kornakctl declares its commands without loading zod, which would slow down every command', () => {
   expect(run('--help')).toEqual({ status: 0, loadsZod: false });
   expect(run('setup', 'plan', 'missing.yml').loadsZod).toBe(true);
+});
+
+test('a command for a node loads neither the SQL driver nor the libraries for certificates', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'kornak-start-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  writeFileSync(join(dir, 'cluster.yml'), 'cluster: shop\nnodes: { pg1: 192.0.2.1 }\n');
+  writeFileSync(join(dir, 'probe.cjs'), "process.on('exit', () => console.log(Object.keys(require.cache).join()))");
+  // This PATH has no ssh, so no host is contacted.
+  const command = ['-r', './probe.cjs', join(PACKAGE_ROOT, 'bin/kornakctl'), '-c', 'cluster.yml', 'list'];
+  const { stdout, stderr } = spawnSync(process.execPath, command, { cwd: dir, env: { PATH: dir }, encoding: 'utf8' });
+  expect(stderr).toContain('KN2030');
+  expect(stdout).toContain('run-built.cjs');
+  expect(stdout).not.toMatch(/node_modules\/(pg|@peculiar|reflect-metadata)\//);
 });
 
 /** The text of a bundle and of all the chunks that it can load. */

@@ -1,16 +1,12 @@
 // Finds the node that runs a command. Nothing has been started yet, so any number of hosts can be asked.
 import { setTimeout } from 'node:timers/promises';
-import { z } from 'zod';
-import { recordFromJson } from '../../core/layout/fields.ts';
 import { REMOTE_ERRORS } from '../../errors/ctl/remote.ts';
-import { WINDOW_PATHS } from '../../features/health/facts/window.ts';
 import { type ClusterSpec, type Host, hostLabel, hostsWith } from '../../setup/cluster-file/cluster-spec.ts';
-import { RECORD_PATH } from '../../setup/observe/recovery-record.ts';
 import type { ShellFor } from '../../setup/remote/connections.ts';
-import type { ShellResult } from '../../setup/remote/shell.ts';
 import { PATHS } from '../../setup/render/layout.ts';
 import { Refusal } from '../../system/refusal.ts';
-import { failureOf, nodeScript } from './node-script.ts';
+import { nodeScript } from './node-script.ts';
+import type { Answer } from './survey-answer.ts';
 
 const SURVEY_MS = 30_000;
 /**
@@ -18,21 +14,6 @@ const SURVEY_MS = 30_000;
  * it is as long as the node itself took.
  */
 const GRACE_MS = { min: 1_000, max: 3_000 };
-const RECOVERY = z.object({ id: z.string(), lost: z.array(z.object({ address: z.string() })) });
-const WINDOW = z.object({ report: z.object({ round: z.string() }), turn: z.object({}).optional() });
-
-interface Answer {
-  readonly host: Host;
-  /** Why it cannot run the command. */
-  readonly defect?: string | undefined;
-  readonly version?: string | undefined;
-  /** After a brief survey, this is only assumed. */
-  readonly readsEtcd?: boolean;
-  readonly isBrief?: boolean;
-  readonly hasAgent?: boolean;
-  readonly recovery?: z.infer<typeof RECOVERY> | undefined;
-  readonly window?: z.infer<typeof WINDOW> | undefined;
-}
 
 interface Wish {
   readonly spec: ClusterSpec;
@@ -81,10 +62,21 @@ function isUsable({ host, defect }: Answer): boolean {
 async function survey(hosts: readonly Host[], wish: Wish, shellFor: ShellFor): Promise<readonly Answer[]> {
   const answers = new Map(hosts.map((host): [Host, Answer] => [host, { host, defect: 'no answer in time' }]));
   const known = (): readonly Answer[] => withRecovery([...answers.values()]);
-  const windowState = wish.isForWindow === true ? [WINDOW_PATHS.state] : [];
+  const windowState =
+    wish.isForWindow === true ? [(await import('../../features/health/facts/window.ts')).WINDOW_PATHS.state] : [];
   const ask = async (host: Host, depth: 'full' | 'brief'): Promise<void> => {
-    const script = nodeScript('cli/remote/survey.sh', PATHS.manifest, RECORD_PATH, PATHS.member, depth, ...windowState);
-    answers.set(host, answerOf(host, wish.spec.name, await shellFor(host).run(script, SURVEY_MS)));
+    const script = nodeScript(
+      'cli/remote/survey.sh',
+      PATHS.manifest,
+      PATHS.recovery,
+      PATHS.member,
+      depth,
+      ...windowState,
+    );
+    const result = shellFor(host).run(script, SURVEY_MS);
+    // The schemas load while ssh connects.
+    const { answerOf } = await import('./survey-answer.ts');
+    answers.set(host, answerOf(host, wish.spec.name, await result));
   };
   if (wish.mayChange) {
     // A change must not reach an abandoned etcd only because the survivor was slow.
@@ -121,27 +113,4 @@ function withRecovery(answers: readonly Answer[]): readonly Answer[] {
   const defect = 'a recovery left it out (see "kornakctl setup recover --returned")';
   const lost = new Set(newest?.lost.map(({ address }) => address));
   return answers.map((answer) => (lost.has(answer.host.address) ? { ...answer, defect } : answer));
-}
-
-function answerOf(host: Host, cluster: string, result: ShellResult): Answer {
-  if (result.kind !== 'exited' || result.code !== 0) return { host, defect: failureOf(result) };
-  return decodeSurvey(host, cluster, result.stdout);
-}
-
-function decodeSurvey(host: Host, cluster: string, output: string): Answer {
-  const [manifest = '', recovery = '', versionLine = '', etcd, agent, window = ''] = output.split('\0');
-  const installed = recordFromJson(manifest);
-  if (installed?.['cluster'] !== cluster || installed['host'] !== host.name)
-    return { host, defect: `setup has not installed it as ${host.name} of ${cluster}` };
-  const version = /version (\S+)/.exec(versionLine)?.[1];
-  return {
-    host,
-    version,
-    defect: version === undefined && host.roles.includes('database') ? 'kornakctl does not run there' : undefined,
-    readsEtcd: etcd === 'yes' || etcd === 'unasked',
-    isBrief: etcd === 'unasked',
-    hasAgent: agent === 'yes',
-    recovery: RECOVERY.safeParse(recordFromJson(recovery)).data,
-    window: WINDOW.safeParse(recordFromJson(window)).data,
-  };
 }

@@ -10,16 +10,13 @@ import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { REMOTE_ERRORS } from '../../errors/ctl/remote.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
-import { writeAll } from '../../features/alerts/cli/generate.ts';
 import { readClusterFile } from '../../setup/cluster-file/read-cluster-file.ts';
-import { readFacts } from '../../setup/observe/observe.ts';
 import { withConnections } from '../../setup/remote/connections.ts';
 import { sshOptions } from '../../setup/remote/shell.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { shellFile } from '../../system/shell-file.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 import { attach } from './attach.ts';
-import { saveChangedSecrets } from './changed-secrets.ts';
 import { chooseNode } from './choose-node.ts';
 import { hasOption } from './invocation.ts';
 import { type Job, prepareJob, type Request } from './job.ts';
@@ -57,10 +54,10 @@ export async function runOnNode(request: Request, terminal: Terminal): Promise<n
     if (code !== 0 && version !== wish.version)
       terminal.talk(`Note: this ran on ${host.name} with Kornak ${version}; this machine has ${wish.version}.`);
     if (!job.mayChange) return code;
-    const note =
-      code === 0
-        ? await saveChangedSecrets({ request, job, spec, readNode: () => readFacts(host, { spec, shellFor }) })
-        : noteAfterFailure(code, run);
+    // These take longer to load than most commands take to run.
+    const { saveChangedSecrets } = await import('./changed-secrets.ts');
+    const readNode = async () => (await import('../../setup/observe/observe.ts')).readFacts(host, { spec, shellFor });
+    const note = code === 0 ? await saveChangedSecrets({ request, job, spec, readNode }) : noteAfterFailure(code, run);
     if (note !== undefined) terminal.talk(note);
     return code;
   });
@@ -131,7 +128,7 @@ async function collect({ job, node, connection }: Run): Promise<Files> {
 async function save(files: Files, { kind, path }: NonNullable<Job['output']>, isForced: boolean): Promise<void> {
   if (kind === 'directory') {
     const texts = files.map(([name, content]) => [name, content.toString()] as const);
-    await writeAll(path, texts, isForced);
+    await (await import('../../features/alerts/cli/generate.ts')).writeAll(path, texts, isForced);
   } else if (files[0] !== undefined)
     await writeFile(path, files[0][1], { flag: 'wx', mode: 0o600 }).catch((error: unknown) => {
       throw new Refusal(MONITOR_ERRORS.bundleFailed({ path, detail: String(error) }));

@@ -4,10 +4,10 @@ import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { storedFile } from '../../system/stored-file.ts';
 import { type Host, hostLabel } from '../cluster-file/cluster-spec.ts';
 import type { LeavingHost } from './facts.ts';
-import { CONFIG_DIR } from '../render/layout.ts';
+import { PATHS } from '../render/layout.ts';
 import { RECORDED_HOSTS } from '../render/manifest.ts';
 
-export const RECORD_PATH = `${CONFIG_DIR}/recovery.json`;
+export const RECORD_PATH = PATHS.recovery;
 
 const RECORD = z.object({
   version: z.literal(1),

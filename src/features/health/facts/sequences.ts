@@ -76,15 +76,24 @@ const NARROW_COLUMNS = `
   order by percent desc, 1, 2 limit ${COLUMNS_MAX}`;
 
 /** `low`, `reached` and `high` are mirrored for a descending sequence. Negative values before its start were never used. */
-const NEARLY_USED = `
-  with readings as materialized (
+const READINGS = `
+  readings as materialized (
     select s.*, direction, direction * pg_sequence_last_value(seqrelid) as reached,
       greatest(least(direction * seqmin, direction * seqmax), least(0, direction * seqstart)) as low,
       greatest(direction * seqmin, direction * seqmax) as high
-    from pg_sequence s, sign(seqincrement::numeric) direction where seqrelid = any($1::oid[])),
+    from pg_sequence s, sign(seqincrement::numeric) direction where seqrelid = any($1::oid[]))`;
+
+const OWN_PERCENT = `case when seqcycle then 0 when reached + direction * seqincrement > high then 100
+  else trunc(100 * (reached - low) / greatest(1, high - low), 1) end`;
+
+/** Planning the next statement takes longer than the rest of a visit to a small database, which seldom needs it. */
+const CANDIDATES = `with ${READINGS}
+  select seqrelid::bigint as oid from readings where reached >= ${SMALL_VALUE} or ${OWN_PERCENT} >= ${WARNING_PERCENT}`;
+
+const NEARLY_USED = `
+  with ${READINGS},
   shares as materialized (
-    select *, case when seqcycle then 0 when reached + direction * seqincrement > high then 100
-      else trunc(100 * (reached - low) / greatest(1, high - low), 1) end as own_percent,
+    select *, ${OWN_PERCENT} as own_percent,
       case when reached < ${SMALL_VALUE} then '[]' else ${jsonRows(NARROW_COLUMNS)} end as columns
     from readings where reached is not null)
   select current_database() as database, seqrelid::bigint as oid, seqrelid::regclass::text as name,
@@ -101,7 +110,10 @@ export async function nearlyUsedSequences(
   const all = await selectRows<{ oid: number; is_locked: boolean }>(query, SEQUENCES);
   const found = earlier.filter(({ oid }) => all.some((each) => each.oid === oid && each.is_locked));
   const oids = all.filter((each) => !each.is_locked).map(({ oid }) => oid);
-  for (let first = 0; first < oids.length; first += BATCH)
-    found.push(...(await selectRows<SequenceFacts>(query, NEARLY_USED, [oids.slice(first, first + BATCH)])));
+  for (let first = 0; first < oids.length; first += BATCH) {
+    const candidates = await selectRows<{ oid: number }>(query, CANDIDATES, [oids.slice(first, first + BATCH)]);
+    if (candidates.length > 0)
+      found.push(...(await selectRows<SequenceFacts>(query, NEARLY_USED, [candidates.map(({ oid }) => oid)])));
+  }
   return found.toSorted((a, b) => b.percent - a.percent);
 }

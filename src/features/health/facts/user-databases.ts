@@ -2,6 +2,8 @@
 import { PROBE_NAME } from '../../../config/features/probe.ts';
 import type { LocalMember, Query, SqlOptions } from '../../feature.ts';
 
+/** Fewer than the connections that PostgreSQL reserves for superusers, of which the agent needs one. */
+export const DATABASES_AT_ONCE = 2;
 const LIST_MS = 5_000;
 
 /** A connection to a template would keep CREATE DATABASE waiting. An interrupted DROP DATABASE leaves the connection limit -2. */

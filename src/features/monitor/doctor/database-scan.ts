@@ -2,6 +2,7 @@
 import { NAMED_MAX, type UnloggedTables } from '../../../client/operations/survival.ts';
 import { orAfter } from '../../../client/time-limits.ts';
 import type { LocalMember } from '../../feature.ts';
+import { DATABASES_AT_ONCE } from '../../health/facts/user-databases.ts';
 import { jsonRows, selectRow } from '../../query.ts';
 import { AUTH_USER, DATABASES_SQL } from '../../routing/pgbouncer/auth-sql.ts';
 import { UNSAFE_SQL } from '../../routing/pgbouncer/old-lookup/unsafe.ts';
@@ -17,8 +18,6 @@ interface ScanResult {
   readonly unsafeLookups: readonly string[];
 }
 
-/** Fewer than the connections that PostgreSQL reserves for superusers, of which the agent needs one. */
-const CONNECTIONS = 2;
 const DATABASE_MS = 2_000;
 /** How long a result stands in for a database that a later scan does not reach. */
 const KEPT_MS = 300_000;
@@ -67,7 +66,7 @@ export class DatabaseScan {
     const rank = (name: string): number =>
       this.#contentsOf(name)?.is_lookup_unsafe === true ? -1 : (this.#attempts.get(name)?.atMs ?? 0);
     const queue = this.#names.toSorted((a, b) => rank(a) - rank(b)).values();
-    await Promise.all(Array.from({ length: CONNECTIONS }, () => this.#work(queue)));
+    await Promise.all(Array.from({ length: DATABASES_AT_ONCE }, () => this.#work(queue)));
   }
 
   async #work(queue: Iterable<string>): Promise<void> {

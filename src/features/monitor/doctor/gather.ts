@@ -3,7 +3,7 @@ import { callAgent } from '../../../client/call-agent.ts';
 import type { EtcdSettings } from '../../../client/client.ts';
 import { callFeature, type FeatureCall, isUnsupported } from '../../../client/feature-client.ts';
 import { type Access, findMembers, type FoundMembers } from '../../../client/members/find.ts';
-import { probeMember } from '../../../client/members/probe.ts';
+import { type MemberProbe, probeMember } from '../../../client/members/probe.ts';
 import { databasesText } from '../../../client/operations/survival.ts';
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import { keysFor } from '../../../core/layout/keys.ts';
@@ -57,15 +57,13 @@ export async function gatherSnapshot(
   };
   const fromEtcd = examineEtcd(cluster, run);
   const found = await findMembers(cluster, access, apiUrls, SHARES.members * timeoutMs);
+  const examined = found.members.map((member) => examineMember(member, run));
   const [{ etcd, served }, members, routing, backup, certificates, hasEtcd, clientProbe] = await Promise.all([
     fromEtcd,
-    Promise.all(found.members.map((member) => examineMember(member, run))),
+    Promise.all(examined.map(({ snapshot }) => snapshot)),
     featureStatus(ROUTING_API.status, found, run),
     featureStatus(BACKUP_API.status, found, run),
-    servedCertificates(
-      found.members.map(({ name, data }) => [name, data.apiUrl ?? '']),
-      SHARES.document * timeoutMs,
-    ),
+    Promise.all(examined.map((each) => each.certificates)).then((lists) => lists.flat()),
     hasSetupEtcd(servicePlaces(process.env, undefined)),
     readClientProbe(found, run),
   ]);
@@ -133,15 +131,29 @@ async function examineEtcd(
     etcd instanceof EtcdProbe ? etcd : new EtcdProbe({ ...etcd, key: keysFor(etcd.namespace, cluster).leader });
   const [health, served] = await Promise.all([
     probe.health(SHARES.etcd * timeoutMs).finally(() => probe.close()),
-    probe.certificates(SHARES.document * timeoutMs),
+    probe.certificates(SHARES.handshake * timeoutMs),
   ]);
   return { etcd: health, served };
 }
 
-async function examineMember(member: Member, run: Run): Promise<MemberSnapshot> {
-  const budgetMs = Math.min(SHARES.document * run.timeoutMs, run.leftMs());
+/** A member that leaves its probe unanswered is not asked for its certificate, which would only take as long again. */
+function examineMember(member: Member, run: Run) {
+  const budgetMs = (): number => Math.min(SHARES.document * run.timeoutMs, run.leftMs());
+  const probe = probeMember(member, run.access, { budgetMs: budgetMs() });
+  const certificates = probe.then(({ isLate }) =>
+    isLate === true ? [] : servedCertificates([[member.name, member.data.apiUrl ?? '']], budgetMs()),
+  );
+  return { snapshot: memberSnapshot(member, probe, budgetMs(), run), certificates };
+}
+
+async function memberSnapshot(
+  member: Member,
+  probe: Promise<MemberProbe>,
+  budgetMs: number,
+  run: Run,
+): Promise<MemberSnapshot> {
   const [answer, explained, inspected] = await Promise.all([
-    probeMember(member, run.access, { budgetMs }),
+    probe,
     callAgent(run.access, member, 'GET /kornak/explain', { budgetMs }),
     inspect(member, run),
   ]);

@@ -1,4 +1,5 @@
 // Answers a stats request on the local member. Every request has its own connections and one time limit.
+import pLimit from 'p-limit';
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
@@ -7,6 +8,7 @@ import type { LocalMember, Query } from '../../feature.ts';
 import { PROBE_NAME } from '../../../config/features/probe.ts';
 import { DEFAULT_LIMIT, QUERY_SORTS, TABLE_SORTS } from '../choices.ts';
 import { ARCHIVER, RECEIVER, REPLICATION, SLOTS, WAL_END } from '../../health/facts/postgres-facts.ts';
+import { DATABASES_AT_ONCE } from '../../health/facts/user-databases.ts';
 import type { StatsQuery } from '../requests.ts';
 import { jsonRows, selectRow, selectRows } from '../../query.ts';
 import { secretsIn, withoutStatementSecrets } from '../secrets.ts';
@@ -141,7 +143,6 @@ async function largestDatabasesFirst({ sql }: Server): Promise<readonly string[]
   return rows.map(({ datname }) => String(datname)).filter((name) => name !== PROBE_NAME);
 }
 
-/** Reads one database at a time, so that it takes only one of the server's connections. */
 async function tables(
   server: Server,
   { limit, database: wanted, ...request }: StatsRequest,
@@ -150,7 +151,7 @@ async function tables(
   let found: DatabaseTables = { table_count: 0, rows: [] };
   const skipped: StatsData['tables']['skipped'][number][] = [];
   const databases = wanted === undefined ? await largestDatabasesFirst(server) : [wanted];
-  for (const database of databases) {
+  await pLimit(DATABASES_AT_ONCE).map(databases, async (database) => {
     try {
       const { table_count: count, rows } = await server.sql((query) => databaseTables(query, sort, limit), database);
       found = { table_count: found.table_count + count, rows: topTables([...found.rows, ...rows], sort, limit) };
@@ -162,7 +163,7 @@ async function tables(
         is_out_of_time: server.leftMs() < LAST_MS,
       });
     }
-  }
+  });
   return { ...found, database_count: databases.length, skipped };
 }
 

@@ -1,13 +1,14 @@
 // Reads how this member's tables and indexes are used. Each member counts only its own queries.
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import pLimit from 'p-limit';
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import { MONITOR_ERRORS } from '../../../errors/features/monitor.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { exists } from '../../../system/write-file.ts';
 import type { LocalMember } from '../../feature.ts';
 import { fromDisk } from '../../health/facts/from-disk.ts';
-import { inDatabase, userDatabases } from '../../health/facts/user-databases.ts';
+import { DATABASES_AT_ONCE, inDatabase, userDatabases } from '../../health/facts/user-databases.ts';
 import { selectRow } from '../../query.ts';
 import type { DatabaseUsage, MemberUsage, SpareIndex } from '../api.ts';
 import { usageSql } from './usage-sql.ts';
@@ -20,7 +21,7 @@ interface Row extends Omit<DatabaseUsage, 'indexes'> {
 
 export const USAGE_MS = 9_000;
 
-/** Reads one database at a time, or only `wanted`. Throws KornakError. */
+/** Reads every database, or only `wanted`. Throws KornakError. */
 export async function readUsage(server: Server, member: string, wanted?: string): Promise<MemberUsage> {
   const endMs = performance.now() + USAGE_MS;
   const names = await userDatabases(server).catch((error: unknown) => {
@@ -28,15 +29,11 @@ export async function readUsage(server: Server, member: string, wanted?: string)
   });
   if (wanted !== undefined && !names.includes(wanted))
     throw new KornakError(MONITOR_ERRORS.noSuchDatabase({ database: wanted, databases: names.join(', ') }));
-  const databases: DatabaseUsage[] = [];
-  const skipped: MemberUsage['skipped'][number][] = [];
-  for (const database of wanted === undefined ? names : [wanted]) {
-    try {
-      databases.push(await readDatabase(server, database, endMs));
-    } catch (error) {
-      skipped.push({ database, reason: reasonOf(error) });
-    }
-  }
+  const results = await pLimit(DATABASES_AT_ONCE).map(wanted === undefined ? names : [wanted], (database) =>
+    readDatabase(server, database, endMs).catch((error: unknown) => ({ database, reason: reasonOf(error) })),
+  );
+  const databases = results.filter((result) => 'indexes' in result);
+  const skipped = results.filter((result) => 'reason' in result);
   return { member, is_primary: server.status()?.isPrimary === true, databases, skipped };
 }
 
