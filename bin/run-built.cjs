@@ -25,7 +25,7 @@ async function run(program, args) {
   if (program === 'cli') {
     const { commandName, seemsRemote } = require('./command-name.cjs');
     const command = commandName(args);
-    const isSmall = (command === 'list' || command === 'show-config') && !seemsRemote(args, process.env);
+    const isSmall = (command === 'list' || command === 'history') && !seemsRemote(args, process.env);
     for (const name of isSmall ? ['list', 'cli'] : ['cli']) {
       const script = nodePath.join(root, `dist/bundle/${name}.cjs`);
       if (!existsSync(script)) break;

@@ -1,7 +1,7 @@
-// The entry point of `kornakctl list` and `show-config`. Scripts poll the first, and every command over SSH begins with the second,
+// The entry point of `kornakctl list` and `history`. Scripts poll the first, and every command over SSH begins with the second,
 // so they start without loading the others.
 import { listCommand } from '../ctl/commands/list/command.ts';
-import { showConfigCommand } from '../ctl/commands/show-config/command.ts';
+import { historyCommand } from '../ctl/commands/history/command.ts';
 import { programWith } from './base-program.ts';
 import { runCtl } from './run.ts';
 
@@ -11,7 +11,7 @@ const NEEDS_ALL = -1;
 export function main(argv: readonly string[]): Promise<number> {
   return runCtl(
     argv,
-    (parts, name) => programWith([listCommand, showConfigCommand], parts, name),
+    (parts, name) => programWith([listCommand, historyCommand], parts, name),
     () => () => Promise.resolve(NEEDS_ALL),
   );
 }

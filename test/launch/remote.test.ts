@@ -12,7 +12,7 @@ const NODE_CTL = `#!/bin/bash
 cd "$HOST_DIR"
 echo "$*" >>starts
 [ "$1" != --version ] || exec cat version
-[ "$3" != show-config ] || exec test ! -e isolated
+[ "$3" != history ] || exec test ! -e isolated
 shift 2
 source ../command`;
 let dir = '';
@@ -86,7 +86,7 @@ test.each([
 test('for a command that only reads, kornakctl starts only on the first node, if that is healthy', async () => {
   write('package.json', JSON.stringify({ version: ownVersion() }, undefined, 2));
   expect(await run('ctl list')).toEqual({ code: 0, stdout: 'pg1\n', stderr: '' });
-  expect(read('pg1/starts')).toMatch(/^.* show-config\n.* list\n$/);
+  expect(read('pg1/starts')).toMatch(/^.* history\n.* list\n$/);
   expect([...readdirSync(join(dir, 'pg2')), ...readdirSync(join(dir, 'pg3'))]).not.toContain('starts');
 });
 

@@ -9,7 +9,7 @@ field() {
 succeeds() { "$@" >/dev/null 2>&1 && printf yes; }
 packaged_version() {
   program=$(readlink -f "$(command -v kornakctl)") &&
-    [[ $(<"${program%/*}/../package.json") =~ \"version\":\ \"([^\"]+) ]] &&
+    [[ $(cat "${program%/*}/../package.json") =~ \"version\":\ \"([^\"]+) ]] &&
     printf 'version %s' "${BASH_REMATCH[1]}"
 }
 # If etcd did not answer, kornakctl must show that it runs at all.
@@ -19,7 +19,7 @@ field cat "$1"
 field cat "$2"
 [ -e "$3" ] || exit 0
 etcd=unasked
-[ "$4" = brief ] || etcd=$(succeeds timeout 2 kornakctl -c "$3" show-config) || :
+[ "$4" = brief ] || etcd=$(succeeds timeout 2 kornakctl -c "$3" history) || :
 field version
 field printf %s "$etcd"
 field succeeds timeout 2 systemctl is-active kornak
