@@ -13,6 +13,7 @@ import { tryConnecting } from '../system/tcp-probe.ts';
 import { causeFromHeader } from './http/cause-header.ts';
 import { compactJson } from '../core/layout/compact-json.ts';
 import { KeptConnections } from './kept-connections.ts';
+import { watchHandshake } from './silent-host.ts';
 import type { BasicAuthentication } from './security/access.ts';
 import { systemAuthorities } from '../system/trust-store.ts';
 
@@ -45,13 +46,16 @@ export type ApiReply =
     }
   /** The connection failed or broke. The request may have arrived, unless `isUnsent` is set. */
   | { readonly kind: 'unreachable'; readonly why: string; readonly isUnsent?: boolean }
-  | { readonly kind: 'late'; readonly why: string };
+  /** `limitMs` is set if a limit other than the call's budget has ended it. */
+  | { readonly kind: 'late'; readonly why: string; readonly limitMs?: number };
 
 export interface ApiCall {
   readonly method: 'GET' | 'POST' | 'PATCH' | 'PUT' | 'DELETE';
   readonly url: string;
   readonly body?: unknown;
   readonly budgetMs: number;
+  /** The call is late as soon as the host has left the TCP handshake unanswered for this long. */
+  readonly handshakeMs?: number;
   /** Overrides the client's `userAgent` for this call. */
   readonly userAgent?: string;
   /** For periodic calls. A GET over TLS then uses a connection that an earlier one has left open. */
@@ -131,7 +135,7 @@ async function callWithBestConnection(call: ApiCall, options: ApiClientOptions):
   return callOnce({ ...call, budgetMs }, options, kind === 'accepted' && pool.agent);
 }
 
-function lateReply(budgetMs: number): ApiReply {
+function lateReply(budgetMs: number): Extract<ApiReply, { kind: 'late' }> {
   return { kind: 'late', why: `no answer within ${Math.round(budgetMs / 1000)} seconds` };
 }
 
@@ -141,7 +145,7 @@ export function periodic(callApi: CallApi): CallApi {
 }
 
 function callOnce(call: ApiCall, options: ApiClientOptions, agent: Agent | false = false): Promise<ApiReply> {
-  const { method, url, body, budgetMs, userAgent } = call;
+  const { method, url, body, budgetMs, handshakeMs, userAgent } = call;
   const target = httpUrlFrom(url);
   if (target === undefined) return Promise.resolve({ kind: 'unreachable', why: `${url} is not a valid REST API URL` });
   const bytes = body === undefined ? undefined : Buffer.from(compactJson(body), 'utf8');
@@ -154,7 +158,16 @@ function callOnce(call: ApiCall, options: ApiClientOptions, agent: Agent | false
       : httpRequest(target, settings);
     let isUnsent = true;
     let isWaiting = true;
+    const giveUp = (reply: ApiReply): void => {
+      isWaiting = false;
+      resolve(reply);
+      sent.destroy();
+    };
     sent.on('socket', (socket) => {
+      if (handshakeMs !== undefined && !sent.reusedSocket)
+        watchHandshake(socket, sent.host, handshakeMs, () =>
+          giveUp({ ...lateReply(handshakeMs), limitMs: handshakeMs }),
+        );
       if (sent.reusedSocket) isUnsent = false;
       else
         socket.once(isTls ? 'secureConnect' : 'connect', () => {
@@ -162,11 +175,7 @@ function callOnce(call: ApiCall, options: ApiClientOptions, agent: Agent | false
           socket.setKeepAlive(true, KEEPALIVE_MS);
         });
     });
-    const cancel = afterReading(budgetMs, () => {
-      isWaiting = false;
-      resolve(lateReply(budgetMs));
-      sent.destroy();
-    });
+    const cancel = afterReading(budgetMs, () => giveUp(lateReply(budgetMs)));
     const cancelConnecting = afterReading(CONNECT_MS, () => {
       if (isUnsent) sent.destroy(new Error(`no connection within ${CONNECT_MS / 1000} seconds`));
     });

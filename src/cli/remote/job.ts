@@ -12,9 +12,6 @@ import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { REMOTE_ERRORS } from '../../errors/ctl/remote.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
 import { AGENT_ROLES } from '../../features/admin/agent-roles.ts';
-import { readSource } from '../../features/import/source/defaults.ts';
-import { secretsDirOf } from '../../setup/credentials/directory.ts';
-import { encryptedFileOf } from '../../setup/credentials/encrypted-file.ts';
 import { PATHS } from '../../setup/render/layout.ts';
 import { readInput } from '../../system/read-input.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -64,7 +61,7 @@ export async function prepareJob(request: Request, cluster: string, terminal: Te
         ? flag
         : `${flag}=${await valueOnNode(flag, await withoutPassword(flag, value, context), context)}`,
     );
-  if (name === 'connect') addCaFile(cluster, context);
+  if (name === 'connect') await addCaFile(cluster, context);
   if (name === 'dashboard') await addTunnel(context);
   if (command.args.length > 0) job.args.push('--');
   for (const [index, value] of command.args.entries())
@@ -147,6 +144,7 @@ interface Context {
 /** Moves the password in an import's URL to the environment, so that it is in the process list of neither machine. */
 async function withoutPassword(flag: string, value: string, { request, job }: Context): Promise<string> {
   if (request.name !== 'import' || flag !== '--from') return value;
+  const { readSource } = await import('../../features/import/source/defaults.ts');
   const { url, password } = await readSource(value);
   if (password === undefined) return url;
   process.title = 'kornakctl import';
@@ -199,8 +197,10 @@ async function addPasswords(dir: string, { job, terminal }: Context): Promise<vo
     if (existsSync(path)) job.inputs.set(path, await terminal.read(path));
 }
 
-function addCaFile(cluster: string, { request, job, terminal }: Context): void {
+async function addCaFile(cluster: string, { request, job, terminal }: Context): Promise<void> {
   if (hasOption(request, '--ca-file')) return;
+  const { secretsDirOf } = await import('../../setup/credentials/directory.ts');
+  const { encryptedFileOf } = await import('../../setup/credentials/encrypted-file.ts');
   const dir = secretsDirOf(request.file, cluster);
   const path = join(dir, 'ca.crt');
   if (existsSync(encryptedFileOf(dir)))

@@ -16,6 +16,8 @@ export const PATHS = {
   adoption: `${CONFIG_DIR}/adoption.json`,
   /** Exists on hosts that `--from-backup` has set up. */
   rebuild: `${CONFIG_DIR}/rebuild.json`,
+  /** Exists on hosts that `setup recover` has recovered. */
+  recovery: `${CONFIG_DIR}/recovery.json`,
   clusterFile: `${CONFIG_DIR}/${APPLIED_FILE_NAME}`,
   /** Who applied `clusterFile`. It may be absent. */
   fileRecord: `${CONFIG_DIR}/applied-by.json`,
