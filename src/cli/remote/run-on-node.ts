@@ -42,7 +42,9 @@ export async function runOnNode(request: Request, terminal: Terminal): Promise<n
   const wish = { spec, on: request.globals.on, version: ownVersion(), isForWindow: request.name === 'setup window' };
   return withConnections(spec.ssh, false, async (shellFor, controlDir) => {
     terminal.progress('connecting to the nodes');
-    const { host, version } = await chooseNode({ ...wish, mayChange: job.mayChange }, shellFor, warn);
+    // The dashboard only reads, but its operator can act on the cluster.
+    const mayChange = job.mayChange || hasOption(request, '--operator');
+    const { host, version } = await chooseNode({ ...wish, mayChange }, shellFor, warn);
     const options = sshOptions(spec.ssh, controlDir);
     const connection = { shell: shellFor(host), options, destination: host.sshHost ?? host.address };
     const run = { request, job, node: host.name, connection };
