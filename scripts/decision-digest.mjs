@@ -55,7 +55,8 @@ function fieldsOf(object, oldNames) {
 export function differences(before, after, oldNames, path = 'decision') {
   const areObjects = [before, after].every((value) => typeof value === 'object' && value !== null);
   if (!areObjects) return Object.is(before, after) ? [] : [`${path}: ${inspect(before)} became ${inspect(after)}`];
-  const [was, is] = [fieldsOf(before, new Map()), fieldsOf(after, oldNames)];
+  const was = fieldsOf(before, new Map());
+  const is = fieldsOf(after, oldNames);
   return [...new Set([...was.keys(), ...is.keys()])].flatMap((name) =>
     was.has(name) === is.has(name)
       ? differences(was.get(name), is.get(name), oldNames, `${path}.${name}`)

@@ -96,7 +96,8 @@ function levelOf(levels, name, folder) {
 
 /** Both are folders of src/core, at any depth. */
 function mayImportInCore(from, to) {
-  const [[top, floor, topic], [otherTop, otherFloor, otherTopic]] = [from.split('/'), to.split('/')];
+  const [top, floor, topic] = from.split('/');
+  const [otherTop, otherFloor, otherTopic] = to.split('/');
   if (top !== otherTop) return levelOf(CORE_LEVELS, top, from) > levelOf(CORE_LEVELS, otherTop, to);
   if (top !== 'decide' || floor === undefined) return true;
   levelOf([Object.keys(DECIDE_FLOORS)], floor, from);

@@ -110,7 +110,8 @@ async function runJobs(jobs, { budgetMs, workers }) {
   };
   for (const batch of batchesOf(jobs, workers)) {
     const isBackground = (job) => workers > 1 && job.runsInBackground;
-    const [shared, background] = [batch.filter((job) => !isBackground(job)), batch.filter(isBackground)];
+    const shared = batch.filter((job) => !isBackground(job));
+    const background = batch.filter(isBackground);
     await Promise.all([...Array.from({ length: workers }, () => work(shared)), work(background.map(atLowestPriority))]);
   }
   const finished = results.filter(({ isUnfinished }) => !isUnfinished);

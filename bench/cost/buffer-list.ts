@@ -28,10 +28,12 @@ export async function measureBufferList({ sizes, journal, say }: TablesOrder): P
     const sql = sqlOn({ host: target.host, port: target.port, database: 'postgres', login }, 'bench');
     const layout = await readLayout({ sql });
     for (const gigabytes of sizes) {
-      let [pages, listMB] = [0, 0];
+      let pages = 0;
+      let listMB = 0;
       const cost = await costOf({ dataDir }, async () => {
         const files = await sql({ timeoutMs: SQL_MS }, (query) => listBuffers(query, layout, scattered(gigabytes)));
-        [pages, listMB] = [pageCount(files), files.reduce((sum, file) => sum + file.pages.length, 0) / 2 ** 20];
+        pages = pageCount(files);
+        listMB = files.reduce((sum, file) => sum + file.pages.length, 0) / 2 ** 20;
       });
       const percent = (100 * cost.usedMs) / (cost.tookMs * (1 + REST_FACTOR.usual));
       journal.add('buffer-list', KORNAK, { gigabytes, pages, listMB, ...cost });

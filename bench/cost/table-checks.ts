@@ -79,7 +79,8 @@ export async function costOf(
     await sleep(EXIT_MS);
     return (await cpuMs(postmaster, true)) + (await cpuMs(process.pid));
   };
-  const [before, startMs] = [await used(), performance.now()];
+  const before = await used();
+  const startMs = performance.now();
   await work();
   return { tookMs: performance.now() - startMs, usedMs: (await used()) - before };
 }

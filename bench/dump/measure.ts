@@ -29,7 +29,8 @@ interface Part {
 const METHODS = ['pg_restore', 'kornak'] as const;
 const BULK_MS = 1_800_000;
 /** The target is this many times as long as pg_restore, plus the allowance. */
-const [FACTOR, ALLOWANCE_MS] = [1.5, 3_000];
+const FACTOR = 1.5;
+const ALLOWANCE_MS = 3_000;
 
 const PARTS: Readonly<Record<string, Part>> = {
   tenants: {
@@ -93,7 +94,8 @@ async function measureOne(
         featureHostMb: featureHostPeakMb(primary),
       });
     }
-    const [ours, theirs] = [summarise(times.kornak), summarise(times.pg_restore)];
+    const ours = summarise(times.kornak);
+    const theirs = summarise(times.pg_restore);
     const targetMs = FACTOR * theirs.median + ALLOWANCE_MS;
     say(`${size} ${name}: pg_restore ${summaryToText(theirs)}; Kornak ${summaryToText(ours)}`);
     say(

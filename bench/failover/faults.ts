@@ -69,7 +69,8 @@ function powerLoss(leadsEtcd: boolean): Omit<Fault, 'id' | 'title'> {
     settleMs: 3_000,
     prepare: (scene) =>
       until("etcd's leader is on the wanted host", async () => {
-        const [{ etcd }, own] = [scene.cluster, etcdOf(scene)];
+        const { etcd } = scene.cluster;
+        const own = etcdOf(scene);
         const current = await raftLeader(etcd);
         if (current !== undefined && (current === own) === leadsEtcd) return true;
         await moveRaftLeader(etcd, leadsEtcd ? own : undefined);

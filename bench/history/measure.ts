@@ -45,7 +45,8 @@ export async function measureHistory({ seconds, journal, say }: CostOrder, basel
   };
   try {
     const on = await start('on', KORNAK, {});
-    const [state, history] = [`${on.dataDir}.kornak`, `${on.dataDir}.kornak/features/history`];
+    const state = `${on.dataDir}.kornak`;
+    const history = `${on.dataDir}.kornak/features/history`;
     note('disk', { statements: STATEMENTS, MB: (await generateHistory(history, STATEMENTS)) / 1e6 });
     const owner = findServerOwner();
     for (const path of ['', ...(await readdir(state, { recursive: true }))]) giveTo(owner, join(state, path));

@@ -96,7 +96,8 @@ export function barChart({ title, groups, isLog }: BarsOrder): string {
 }
 
 function barLines({ label: name, min, value, max, color, text }: Bar, y: number, scale: Scale): readonly string[] {
-  const [from, to] = [LEFT + scale(min), LEFT + scale(max)];
+  const from = LEFT + scale(min);
+  const to = LEFT + scale(max);
   const middle = y + (ROW - 6) / 2;
   return [
     label(LEFT - 8, y + 11, name, 'text-anchor="end"'),

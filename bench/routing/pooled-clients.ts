@@ -30,7 +30,8 @@ export const POOLED_TABLE = 'pooled';
 const TRANSACTION = ['BEGIN', `INSERT INTO ${POOLED_TABLE} DEFAULT VALUES`, 'SELECT 1', 'COMMIT'];
 
 export const pgbench: Application = async ({ target, clients, thinkMs, dir }) => {
-  const [script, logFile] = [join(dir, 'pgbench.sql'), join(dir, 'pgbench.out')];
+  const script = join(dir, 'pgbench.sql');
+  const logFile = join(dir, 'pgbench.out');
   await writeFile(script, `${TRANSACTION.join(';\n')};\n\\sleep ${thinkMs} ms\n`);
   const flags = ['-n', '-M', 'extended', '-c', clients, '-j', clients, '-T', 86_400, '-f', script];
   const login = ['-h', target.host, '-p', target.port, '-U', target.user, 'postgres'];

@@ -158,7 +158,8 @@ async function compare(
     const medianOf = (field: 'latencyMs' | 'poolerTps'): number | undefined =>
       results[0]?.[field] && summarise(results.flatMap((result) => result[field] ?? [])).median;
     const tps = summarise(results.map((result) => Math.round(result.tps)));
-    const [latencyMs, poolerTps] = [medianOf('latencyMs'), medianOf('poolerTps')];
+    const latencyMs = medianOf('latencyMs');
+    const poolerTps = medianOf('poolerTps');
     journal.add('stack', KORNAK, { workload, path, tps, latencyMs, poolerTps });
     const rate = `${tps.median} tps (${tps.min}–${tps.max}), ${(tps.median / directTps).toFixed(2)} of direct`;
     say(`${workload}, ${path}: ${rate}, n = ${tps.n}${latencyMs === undefined ? '' : `, ${latencyMs.toFixed(3)} ms`}`);

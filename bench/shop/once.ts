@@ -59,7 +59,9 @@ export async function observeEvent(shop: Shop, event: ShopEvent): Promise<ShopRu
   const [early] = writers.flatMap(({ errors }) => errors);
   if (early !== undefined) throw new Error(`a client failed before the event: ${early}`);
 
-  const [startMs, startWallMs, earlierPages] = [performance.now(), Date.now(), shop.pages().length];
+  const startMs = performance.now();
+  const startWallMs = Date.now();
+  const earlierPages = shop.pages().length;
   const killedWallMs = await event.cause({ cluster, victim, standby: nodeOf('sync_standby'), lossySeconds });
   await awaitSales(writers);
   await sleep(WATCH_MS[event.kind]);

@@ -21,7 +21,8 @@ export const MINIFLUX: Server = {
   migrate,
 
   async start(deployment, mode) {
-    const [prefix, database] = [await inDebian(deployment), await databaseOf(deployment)];
+    const prefix = await inDebian(deployment);
+    const database = await databaseOf(deployment);
     return Service.start(deployment, mode, {
       command: () => [...prefix, 'miniflux'],
       env: (port) => ({ ...database, ...ADMIN, LISTEN_ADDR: `127.0.0.1:${port}` }),

@@ -12,7 +12,8 @@ export async function deployOnCluster(
   flags: readonly string[] = [],
 ): Promise<Deployment> {
   const { cluster } = lab;
-  const [primary, password] = [await cluster.primary(), randomUUID()];
+  const primary = await cluster.primary();
+  const password = randomUUID();
   await primary.run(
     `cat > ${name}.password; kornakctl database create ${name} --force
     kornakctl user create ${name} --database ${name} --access owner --password-file ${name}.password --force`,

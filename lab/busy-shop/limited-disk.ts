@@ -42,7 +42,8 @@ export class LimitedDisk {
     const image = join(disk, SHARED_VOLUME_IMAGE);
     const dir = await mkdtemp('/var/tmp/kornak-limited-disk-');
     try {
-      const [program, backing] = [join(dir, 'limited-disk'), join(dir, 'backing')];
+      const program = join(dir, 'limited-disk');
+      const backing = join(dir, 'backing');
       await runChecked(['gcc', '-O2', '-D_FILE_OFFSET_BITS=64', '-o', program, SOURCE, '-lfuse3', '-lm']);
       await runChecked(['mkfs.xfs', '-q', '-d', `file,name=${backing},size=${sizeMB}m`]);
       await writeFile(this.#control, new Float64Array(FIELDS.length));

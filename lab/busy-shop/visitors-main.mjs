@@ -33,7 +33,8 @@ async function serve(pool) {
     const shown = Array.from({ length: PRODUCTS_SHOWN }, () => 1 + randomInt(products));
     await pool.query('SELECT max(price) FROM products WHERE id = ANY ($1)', [shown]);
     if (isOrder) {
-      const [order, startMs] = [randomUUID(), performance.now()];
+      const order = randomUUID();
+      const startMs = performance.now();
       await pool.query('INSERT INTO writes VALUES ($1)', [order]).finally(() => {
         request.commitMs = performance.now() - startMs;
       });

@@ -54,7 +54,8 @@ export class DriverWriter {
 
   async #write(client: Client, lineFor: (id: string) => string, pauseMs: number): Promise<void> {
     while (!this.#isStopped) {
-      const [id, sentMs] = [randomUUID(), performance.now()];
+      const id = randomUUID();
+      const sentMs = performance.now();
       await client.request(lineFor(id)).then(
         () => this.#isStopped || this.acknowledged.push({ id, sentMs, atMs: performance.now() }),
         (error: unknown) => this.#isStopped || this.#noteError(error, sentMs),

@@ -29,7 +29,8 @@ export function removeFakeTimeFiles(): void {
 /** Mounts a disk for each member. Prepare the cluster with `namespaces` and `DATA_DIR_ON_DISK`. */
 export function machinesOf(cluster: Cluster): readonly Machine[] {
   return cluster.network.hosts.map((host, index) => {
-    const [member, etcd] = [cluster.members[index], cluster.etcd.members[index]];
+    const member = cluster.members[index];
+    const etcd = cluster.etcd.members[index];
     if (member === undefined || etcd === undefined) throw new Error(`${host.namespace} has no member`);
     return new Machine(host, member, etcd);
   });

@@ -34,7 +34,8 @@ async function askConda() {
  * the version that was packed is older than one of theirs, and otherwise says what is known about it.
  */
 export async function prepareNodeCheck() {
-  const [mirror, pinned] = [nodeMirror(), pinnedNode().version];
+  const mirror = nodeMirror();
+  const pinned = pinnedNode().version;
   const failures = [];
   const orNothing = (source) => (error) =>
     void failures.push(`${source} did not answer: ${error.cause?.code ?? error.message}`);

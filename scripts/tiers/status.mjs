@@ -70,7 +70,8 @@ function countsText(statuses) {
 
 /** The time in which at least one of these runs was in progress. */
 function minutesOf(entries) {
-  let [totalMs, endMs] = [0, 0];
+  let totalMs = 0;
+  let endMs = 0;
   for (const { started, seconds } of entries.toSorted(byStart)) {
     const fromMs = Math.max(endMs, Date.parse(started));
     endMs = Math.max(endMs, Date.parse(started) + seconds * 1000);

@@ -170,7 +170,8 @@ export class Connection implements WalSender {
 
   private isSilent(): boolean {
     const { network } = this.sender.world;
-    const [up, down] = [this.sender.host.name, this.name];
+    const up = this.sender.host.name;
+    const down = this.name;
     if (!network.isOpen(up, down) || !network.isOpen(down, up)) return true;
     if (this.isSenderOpen !== this.isReceiverOpen) return true;
     return !this.sender.process.canRun() || !this.receiver.server.process.canRun();

@@ -35,7 +35,8 @@ export class LoginChecks {
 
   private refusalOf({ purpose, server }: LoginTarget): RefusedLogin | undefined {
     const { hosts, network } = this.world;
-    const [me, host] = [this.process.machine.name, hosts.get(server)];
+    const me = this.process.machine.name;
+    const host = hosts.get(server);
     if (host?.server?.phase !== 'up' || !host.server.process.canRun() || !refusesLogins(host.disk)) return undefined;
     if (!network.isOpen(me, server) || !network.isOpen(server, me)) return undefined;
     return { purpose, server, user: 'replicator', database: 'postgres', cause: 'hba', detail: 'no pg_hba.conf entry' };

@@ -71,7 +71,8 @@ function waitsForVictim(cluster: Cluster): boolean {
 function check(cluster: Cluster, fault: GrayFault): void {
   const { agenda, checker, ledger } = cluster;
   const { replacedMs, promotionsMax, syncWritesMax = Infinity } = SCENARIOS[fault];
-  const [terms, syncWrites] = [ledger.terms.length, ledger.syncWrites];
+  const terms = ledger.terms.length;
+  const syncWrites = ledger.syncWrites;
   const repair = strike(cluster, SCENARIOS[fault]);
   if (replacedMs !== undefined)
     agenda.after(replacedMs, () => {

@@ -176,7 +176,8 @@ function loseWatchdogs({ cluster, leader, replicas }: Scene): void {
 /** A primary and its standbys run before any agent. The primary does not answer at first, so the standbys' agents come first. */
 function startServers(cluster: Cluster): void {
   const { world, members, agenda } = cluster;
-  const [systemId, log] = [cluster.newSystemId(), world.forest.root(1, FIRST_LSN)];
+  const systemId = cluster.newSystemId();
+  const log = world.forest.root(1, FIRST_LSN);
   for (const [at, member] of members.entries()) {
     const { host } = member;
     host.disk.files = { ...newFiles(systemId, log, NO_SETTINGS), standbySignal: at > 0 };

@@ -143,7 +143,8 @@ function finish(
 function strike(cluster: Cluster, primary: PgServer, name: SharedFault): void {
   const { agenda, checker, ledger, members } = cluster;
   const scenario = SCENARIOS[name];
-  const [terms, beganMs] = [ledger.terms.length, agenda.nowMs];
+  const terms = ledger.terms.length;
+  const beganMs = agenda.nowMs;
   cluster.trace.note('FAULT', () => `${name} on ${primary.host.name}`);
   if (scenario.replaysLate)
     for (const { host } of members) if (host !== primary.host) host.server?.stallReplay(LATE_REPLAY_MS);

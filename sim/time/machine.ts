@@ -83,7 +83,9 @@ export function wallAt(nowMs: number): string {
   const total = WALL_START_S + Math.floor(nowMs / 1000);
   const days = Math.floor(total / 86400);
   const [year, month, day] = civilFromDays(days);
-  const [hour, minute, second] = [Math.floor((total % 86400) / 3600), Math.floor((total % 3600) / 60), total % 60];
+  const hour = Math.floor((total % 86400) / 3600);
+  const minute = Math.floor((total % 3600) / 60);
+  const second = total % 60;
   return `${year}-${pad(month)}-${pad(day)}T${pad(hour)}:${pad(minute)}:${pad(second)}.${String(ms).padStart(3, '0')}+00:00`;
 }
 

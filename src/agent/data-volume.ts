@@ -71,7 +71,8 @@ function exitToRestart(): void {
 }
 
 async function missingVolume(config: LocalConfig): Promise<Problem | undefined> {
-  const [dataDir, stateDir] = [canonicalPath(config.postgresql.dataDir), stateDirOf(config)];
+  const dataDir = canonicalPath(config.postgresql.dataDir);
+  const stateDir = stateDirOf(config);
   const path = recordPath(stateDir);
   const recorded = await FILE.read(path);
   const mountPoint = recorded?.dataDir === dataDir ? recorded.mountPoint : undefined;

@@ -62,7 +62,8 @@ export class EtcdLeaderMover {
       this.#healthySinceMs = observation.nowMs;
     }
     if (this.#wanted === undefined) return;
-    const [move, { nowMs }] = [JSON.stringify(wanted), observation];
+    const move = JSON.stringify(wanted);
+    const { nowMs } = observation;
     const isSame = move === this.#counted.move && nowMs - this.#counted.wantedMs < FORGET_MS;
     this.#counted = { move, wantedMs: nowMs, attempts: isSame ? this.#counted.attempts : 0 };
     if (this.#counted.attempts < ATTEMPTS_MAX && nowMs >= this.#checkAtMs) void this.#check(this.#wanted);

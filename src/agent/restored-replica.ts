@@ -40,7 +40,8 @@ interface LeaderFork {
 /** The timeline that the leader's restore began, and where. Undefined while /history may still be that of an earlier leader. */
 function leaderFork(view: ClusterView): LeaderFork | undefined {
   const history = view.history.value ?? [];
-  const [timeline, fork] = [leaderMember(view)?.data.timeline, history.at(-1)];
+  const timeline = leaderMember(view)?.data.timeline;
+  const fork = history.at(-1);
   if (view.leader === undefined || timeline === undefined || fork === undefined) return undefined;
   const isCurrent =
     view.history.revision > view.leader.term ? timeline > fork.timeline : timeline === fork.timeline + 1;

@@ -6,8 +6,13 @@ import { LOGIN_CAUSES, LOGIN_PURPOSES } from '../core/model/fitness.ts';
 import type { ApiRequest, HandlerContext } from './endpoint.ts';
 import type { JsonAnswer } from './http/answer.ts';
 
-const [text, number, count, flag] = [z.string(), z.number(), z.int().min(0), z.boolean()];
-const [optionalText, optionalNumber, optionalCount] = [text.optional(), number.optional(), count.optional()];
+const text = z.string();
+const number = z.number();
+const count = z.int().min(0);
+const flag = z.boolean();
+const optionalText = text.optional();
+const optionalNumber = number.optional();
+const optionalCount = count.optional();
 const names = z.array(text);
 const apiUrls = z.record(text, optionalText).describe('The api_url of each member, as last read from etcd.');
 const anyObject: z.ZodType = z.looseObject({});

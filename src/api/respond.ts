@@ -100,7 +100,8 @@ async function handle(
 
 async function compute(endpoint: Endpoint, request: ApiRequest, responder: Responder): Promise<Answer> {
   const { runtimeApi, configApi, scope, name, startedMs, meter, cache } = responder;
-  const [snapshot, atMs] = [runtimeApi.snapshot(), runtimeApi.nowMs()];
+  const snapshot = runtimeApi.snapshot();
+  const atMs = runtimeApi.nowMs();
   const situation = snapshot && situationOf(snapshot, atMs);
   const features = responder.features?.features;
   const answer = await endpoint.handle(request, {

@@ -54,7 +54,8 @@ function addArgumentOptions(command: Command): void {
   const required = declared.filter((argument) => argument.required).map((argument) => argument.name());
   const named = new Map<string, readonly string[]>();
   for (const { flags, names, help } of FOR_ARGUMENTS) {
-    const [option, name] = [new Option(flags, help), names.find((it) => declared.some((each) => each.name() === it))];
+    const option = new Option(flags, help);
+    const name = names.find((it) => declared.some((each) => each.name() === it));
     if (name === undefined || optionOf(command, `--${option.name()}`)) continue;
     addAlias(command, option, (value) => {
       named.set(name, [...(named.get(name) ?? []), value]);

@@ -76,7 +76,9 @@ function meantBy(typed: string, group: Command, all: readonly Command[]): readon
 /** Whether `word` is `name` with one letter left out or doubled, or two swapped. Other edits give other words, as "remote" for "remove". */
 function isSlip(word: string, name: string): boolean {
   return Array.from(name, (letter, index) => {
-    const [before, next, after] = [name.slice(0, index), name.charAt(index + 1), name.slice(index + 2)];
+    const before = name.slice(0, index);
+    const next = name.charAt(index + 1);
+    const after = name.slice(index + 2);
     return [next, letter + next, letter + letter + next, next + letter].map((middle) => before + middle + after);
   }).some((variants) => variants.includes(word));
 }

@@ -89,8 +89,10 @@ export async function awaitTask<Result>(
       await observer.sleep(pauseMs);
       const now = await readTask(client, member, taskCall(endpoint, task.id));
       const nowMs = observer.now().getTime();
-      if (typeof now !== 'string') [task, heardAtMs] = [now, nowMs];
-      else if (nowMs - heardAtMs > SILENCE_MS)
+      if (typeof now !== 'string') {
+        task = now;
+        heardAtMs = nowMs;
+      } else if (nowMs - heardAtMs > SILENCE_MS)
         throw new Refusal(HOST_ERRORS.taskLost({ name: member.name, id: task.id, detail: now }));
       else await onSilence?.();
       onTask?.(task);

@@ -90,7 +90,8 @@ function urlOf(member: MemberPlace, path: string): string {
 
 function listedFrom(fields: JsonRecord): readonly ListedMember[] {
   const [name, role = '', state = ''] = ['name', 'role', 'state'].map((field) => textField(fields, field));
-  const [timeline, lagBytes] = [countField(fields, 'timeline'), countField(fields, 'lag')];
+  const timeline = countField(fields, 'timeline');
+  const lagBytes = countField(fields, 'lag');
   return name === undefined ? [] : [{ name, role, state, timeline, lagBytes }];
 }
 

@@ -59,7 +59,9 @@ export async function choosePorts({
     });
   }
   const haproxy = (): Promise<number> => take(undefined, PROXY_BASE.haproxy);
-  const [write, read, stats] = [await haproxy(), await haproxy(), await haproxy()];
+  const write = await haproxy();
+  const read = await haproxy();
+  const stats = await haproxy();
   return { members, etcd, proxies: { write, read, stats, pgbouncer: await take(undefined, PROXY_BASE.pgbouncer) } };
 }
 

@@ -79,7 +79,8 @@ export class SlowQuery {
     report('demo', 'DROP INDEX baskets_customer; watch the Performance page');
     await sleep(SLOW_MS + RECORDED_MS, undefined, { signal });
     const iso = (ms: number): string => new Date(ms).toISOString().replace('.000', '');
-    const [from, to] = [iso(startMs), iso(startMs + SLOW_MS)];
+    const from = iso(startMs);
+    const to = iso(startMs + SLOW_MS);
     const { code, stdout, stderr } = await leader.ctl('stats', 'load', '--since', from, '--until', to, '--json');
     if (code !== 0) throw new Error(stderr.split('\n')[0]);
     const [finding] = (JSON.parse(stdout) as LoadReport).findings;

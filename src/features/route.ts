@@ -46,10 +46,8 @@ export function routesOf<State>(
   return <Body, Query, Response>(definition: RouteDefinition<State, Body, Query, Response>) => ({
     ...definition,
     handle(request, state) {
-      const [body, query] = [
-        definition.body?.safeParse(request.body),
-        definition.query?.safeParse({ ...request.query, ...request.params }),
-      ];
+      const body = definition.body?.safeParse(request.body);
+      const query = definition.query?.safeParse({ ...request.query, ...request.params });
       const error = body?.error ?? query?.error;
       if (error !== undefined) return reject(invalidOf(error), request);
       return definition.handle({ ...request, body: body?.data as Body, query: query?.data as Query }, state);
@@ -58,6 +56,7 @@ export function routesOf<State>(
 }
 
 export function invalidOf({ issues: [issue] }: z.ZodError): Invalid {
-  const [field, message] = [issue?.path.join('.') ?? '', issue?.message ?? 'invalid input'];
+  const field = issue?.path.join('.') ?? '';
+  const message = issue?.message ?? 'invalid input';
   return { field, message, detail: field === '' ? message : `${field}: ${message}` };
 }

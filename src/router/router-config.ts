@@ -36,7 +36,8 @@ export async function loadRouterConfig(path: string, env: NodeJS.ProcessEnv): Pr
   if (scope === undefined) throw new Refusal(HOST_ERRORS.routerUsage({ detail: `${path} does not set scope` }));
   const report = await readCtlDocument(options, env);
   const { map: local } = report.document;
-  const [kornak, log] = [decodeSection(KORNAK, report), decodeSection(LOG, report)];
+  const kornak = decodeSection(KORNAK, report);
+  const log = decodeSection(LOG, report);
   reviewKeys(report);
   const features = STANDALONE.filter((name) => isFeatureConfigured({ local, shared: {} }, name));
   if (features.length === 0) throw new Refusal(HOST_ERRORS.nothingToRun({ path }));

@@ -22,7 +22,8 @@ export async function moveIn(interview: Interview): Promise<JsonRecord> {
   const source = await describeSource(interview);
   if (source === undefined) return {};
   const version = await interview.untilValid(() => clusterVersion(source.version, interview));
-  const [locale, { extensions }] = [setupLocale(source.locale), source];
+  const locale = setupLocale(source.locale);
+  const { extensions } = source;
   interview.note(
     `  Using PostgreSQL ${version} from apt.postgresql.org, the locale ${locale ?? 'C.UTF-8'}, and ` +
       (extensions.length === 0 ? 'no extensions' : `the extensions ${extensions.join(', ')}`),

@@ -9,7 +9,8 @@ export type PrefixFound =
 export function gatewayPrefix(versionBody: string): PrefixFound {
   const cluster = recordFromJson(versionBody)?.['etcdcluster'];
   const parts = typeof cluster === 'string' ? /^(\d+)\.(\d+)/.exec(cluster) : null;
-  const [major, minor] = [Number(parts?.[1]), Number(parts?.[2])];
+  const major = Number(parts?.[1]);
+  const minor = Number(parts?.[2]);
   if (parts === null || major > 3 || (major === 3 && minor >= 4)) return { kind: 'ok', prefix: '/v3' };
   if (major < 3)
     return { kind: 'tooOld', why: `the etcd cluster has version ${major}.${minor}; at least 3.1 is required` };

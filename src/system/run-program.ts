@@ -61,12 +61,14 @@ export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
   if (typeof child === 'string') return { kind: 'notStarted', code: null, stdout: '', stderr: child };
   if (child.pid !== undefined) run.deadline.onProgram?.(child.pid);
   return new Promise((resolve) => {
-    let [stdout, stderr] = ['', ''];
+    let stdout = '';
+    let stderr = '';
     let end: 'exited' | 'timedOut' | 'cancelled' = 'exited';
     const stop = watchEnd(child, run.deadline, (why) => {
       end = why;
     });
-    let [chunks, looks] = [0, 0];
+    let chunks = 0;
+    let looks = 0;
     let cancelLook = (): void => {};
     const settle = (kind: ProgramResult['kind'], code: number | null): void => {
       stop();

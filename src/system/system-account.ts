@@ -15,7 +15,8 @@ export function lookUpAccount(nameOrUid: string): SystemAccount | undefined {
 /** Lets root run `work` with the file permissions of `account`. This affects the whole process, so nothing else may be running. */
 export async function withRightsOf<T>(account: SystemAccount | undefined, work: () => Promise<T>): Promise<T> {
   if (account === undefined) return work();
-  const [gid = 0, groups = []] = [process.getegid?.(), process.getgroups?.()];
+  const gid = process.getegid?.() ?? 0;
+  const groups = process.getgroups?.() ?? [];
   try {
     process.setgroups?.([account.gid]);
     process.setegid?.(account.gid);

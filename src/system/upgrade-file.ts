@@ -55,7 +55,9 @@ export function readUpgradeFile(dataDir: string): Promise<UpgradeFile | undefine
 }
 
 function decode(record: JsonRecord): UpgradeFile | undefined {
-  const [major, dirs, hold] = [countField(record, 'major'), record['binDirs'], textField(record, 'hold')];
+  const major = countField(record, 'major');
+  const dirs = record['binDirs'];
+  const hold = textField(record, 'hold');
   if (major === undefined || !isRecord(dirs)) return undefined;
   return {
     major,

@@ -70,7 +70,8 @@ export function run(script: string, args: readonly string[], results: Results, l
 
 export const closing = ({ status, stdout }: Outcome): object => ({ status, last: stdout.trimEnd().split('\n').at(-1) });
 
-export const [A, B] = ['test/long/sample/a.test.ts', 'test/long/sample/b.test.ts'];
+export const A = 'test/long/sample/a.test.ts';
+export const B = 'test/long/sample/b.test.ts';
 export const long = (args: readonly string[], results: Results = {}): Outcome =>
   run('long.mjs', ['--debian', '12', ...args], results);
 

@@ -11,7 +11,8 @@ import { A, B, closing, long, type Results, run, scratch, started, useScratchRun
 
 useScratchRunner();
 
-const [ONE, TWO] = ['test/long/sim/one.test.ts', 'test/long/postgres/two.test.ts'];
+const ONE = 'test/long/sim/one.test.ts';
+const TWO = 'test/long/postgres/two.test.ts';
 const RECORD = 'test/long/last-passes.txt';
 const PASSING = { [A]: [1, 0], [B]: [1, 0], [ONE]: [1, 0], [TWO]: [1, 0] } as const;
 const SETTINGS = ['user.name=test', 'user.email=test@kornak.invalid', 'commit.gpgsign=false'].flatMap((it) => [

@@ -87,11 +87,13 @@ class Years {
   #rot(number: number): void {
     const full = this.#actual[number % this.#actual.length]?.label.slice(0, 6) ?? 'none';
     const damage = (it: Stored): Stored => (it.label.startsWith(full) ? { ...it, isSound: false } : it);
-    [this.#actual, this.#plain] = [this.#actual.map(damage), this.#plain.map(damage)];
+    this.#actual = this.#actual.map(damage);
+    this.#plain = this.#plain.map(damage);
   }
 
   #backUp(number: number, event: string, nowMs: number): void {
-    const [last, id] = [this.#plain.at(-1), String(number).padStart(5, '0')];
+    const last = this.#plain.at(-1);
+    const id = String(number).padStart(5, '0');
     let backup: Stored = { label: `${id}F`, type: 'full', startedAtMs: nowMs, isSound: event !== 'damaged' };
     if (last?.isSound === true && number % this.#story.fullEvery !== 0) {
       const full = last.label.slice(0, 6);
@@ -126,7 +128,8 @@ class Years {
     for (const kind of PERIOD_KINDS.filter((each) => this.#story.periods[each] > 0))
       for (const { label, type, startedAtMs } of [...sound.filter((it) => it.type === 'full'), ...sound]) {
         const own = this.#periodsAt(startedAtMs)[kind];
-        const [period, age] = [`${kind} ${own}`, (atMs: number) => this.#periodsAt(atMs)[kind] - own];
+        const period = `${kind} ${own}`;
+        const age = (atMs: number) => this.#periodsAt(atMs)[kind] - own;
         if (served.has(period) || age(nowMs) > this.#story.periods[kind] || (type !== 'full' && age(nowMs) === 0))
           continue;
         served.add(period);

@@ -76,7 +76,8 @@ describe('a commit', () => {
       names: syncNamesFromText('ANY 1 (bob,cyd)'),
       hasRead: true,
     });
-    const [bob, cyd] = [walsender('bob'), walsender('cyd')];
+    const bob = walsender('bob');
+    const cyd = walsender('cyd');
     const process = new Process(new Machine('ada', agenda, new Chance(1), 1));
     sync = new SyncWait(
       process,

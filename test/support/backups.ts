@@ -89,7 +89,9 @@ export function killFeatureHost(member: TestMember): void {
 
 /** A pgBackRest in `dir`, one of whose commands waits or fails while the gate is closed. */
 export function gatedPgBackRest(dir: string, command: string, whenClosed: 'waits' | 'fails') {
-  const [program, closed, reached] = [`${dir}/pgbackrest`, `${dir}/closed`, `${dir}/reached`];
+  const program = `${dir}/pgbackrest`;
+  const closed = `${dir}/closed`;
+  const reached = `${dir}/reached`;
   const gate = `while [ -f ${closed} ]; do touch ${reached}; ${whenClosed === 'waits' ? 'sleep 0.2' : 'exit 1'}; done`;
   writeFileSync(program, `#!/bin/sh\ncase " $* " in *" ${command} "*) ${gate};; esac\nexec pgbackrest "$@"\n`, {
     mode: 0o755,

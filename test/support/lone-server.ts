@@ -144,7 +144,8 @@ export class LoneServer {
   }
 
   #context(parameters: Readonly<Record<string, string>>, systemId?: string) {
-    const [owner, address] = [findServerOwner(), this.target];
+    const owner = findServerOwner();
+    const address = this.target;
     const logins = { superuser: { username: 'postgres' }, replication: { username: 'replicator' } };
     const postgresql = { dataDir: this.dataDir, database: 'postgres', parameters, byRole: { replica: {} }, ...logins };
     const cluster = { view: view({ initialize: { value: systemId, revision: 0 } }) };

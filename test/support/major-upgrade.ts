@@ -159,7 +159,8 @@ export function debianDir({ dir }: TestMember, version: number): string {
 
 /** Each form of include contributes one of `includedSettings`. */
 export async function useDebianLayout(member: TestMember, version: number): Promise<void> {
-  const [root, dir] = [`${member.dir}/etc`, debianDir(member, version)];
+  const root = `${member.dir}/etc`;
+  const dir = debianDir(member, version);
   mkdirSync(`${dir}/conf.d`, { recursive: true });
   const files = {
     'postgresql.conf': `data_directory = '${member.dataDir}'\ninclude_dir = 'conf.d'\ninclude '${dir}/more.conf'\ninclude '../../host.conf'`,

@@ -86,7 +86,9 @@ export class MockCluster {
     Object.assign(pg1, { role: 'replica', upstream: 'pg2', restarts: pg1.restarts + 1 });
     Object.assign(pg2, { role: 'primary', upstream: undefined });
     pg3.upstream &&= 'pg2';
-    [this.leader, this.voters, this.failover] = ['pg2', ['pg1'], {}];
+    this.leader = 'pg2';
+    this.voters = ['pg1'];
+    this.failover = {};
   }
 
   setConfig(config: JsonRecord): void {

@@ -23,7 +23,8 @@ export interface S3Server {
 /** Keeps its files in `dir`, which the account that runs PostgreSQL must be able to enter. */
 export async function startS3(dir: string): Promise<S3Server> {
   const [[port], { certificate, key }] = await Promise.all([freePorts(1), selfSigned('localhost', 'localhost')]);
-  const [caFile, keyFile] = [join(dir, 's3.crt'), join(dir, 's3.key')];
+  const caFile = join(dir, 's3.crt');
+  const keyFile = join(dir, 's3.key');
   await mkdir(join(dir, 's3/backups'), { recursive: true });
   await writeFile(caFile, certificate);
   await writeFile(keyFile, key);

@@ -171,11 +171,9 @@ async function startEtcd(
 }
 
 async function configure(member: TestMember, authority: KeyPair, etcd: EtcdCluster, isInline: boolean): Promise<void> {
-  const [api, server, client] = [
-    await issue(member, authority, 'restapi'),
-    await issue(member, authority, 'postgresql'),
-    await issue(member, authority, 'etcd'),
-  ];
+  const api = await issue(member, authority, 'restapi');
+  const server = await issue(member, authority, 'postgresql');
+  const client = await issue(member, authority, 'etcd');
   const roles = ROLES.map(async (role) => {
     const password = `first-${role}-secret`;
     const stored = isInline

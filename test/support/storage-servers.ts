@@ -96,8 +96,10 @@ export async function startMinio(bucket = 'backups') {
  * with HTTP 429 where `state.throttles` says so. `nth` counts the requests.
  */
 export async function startProxy(service: { readonly endpoint: string; readonly ca_file: string }) {
-  const [dir, [port]] = [scratchDirectory(), await freePorts(1)];
-  const [key, cert] = [`${dir}/private.key`, `${dir}/public.crt`];
+  const dir = scratchDirectory();
+  const [port] = await freePorts(1);
+  const key = `${dir}/private.key`;
+  const cert = `${dir}/public.crt`;
   const subject = ['-subj', '/CN=storage', '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', key, '-out', cert];
   await runChecked([
     'openssl',
@@ -133,7 +135,8 @@ export async function startProxy(service: { readonly endpoint: string; readonly 
 
 export async function startAzurite() {
   const { dir, port, settings, request } = await httpsPlace();
-  const [account, key] = ['kornak', randomBytes(32)];
+  const account = 'kornak';
+  const key = randomBytes(32);
   const flags = [
     '--blobHost=127.0.0.1',
     `--blobPort=${port}`,
@@ -159,7 +162,8 @@ export async function startAzurite() {
 }
 
 export async function startSshd() {
-  const [dir, [port]] = [scratchDirectory('data'), await freePorts(1)];
+  const dir = scratchDirectory('data');
+  const [port] = await freePorts(1);
   for (const name of ['host', 'client'])
     await runChecked([...AS_POSTGRES, 'ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${dir}/${name}`]);
   const config = [

@@ -93,7 +93,8 @@ export async function patroniCluster(
 export async function allRunning({ members }: TestCluster): Promise<void> {
   for (const member of members) {
     const isReady = async (): Promise<boolean> => {
-      const [{ json }, { text }] = [await member.api('/patroni'), await member.api('/cluster')];
+      const { json } = await member.api('/patroni');
+      const { text } = await member.api('/cluster');
       return (
         json['state'] === 'running' &&
         json['cluster_unlocked'] !== true &&
@@ -112,7 +113,8 @@ export async function keepWriting(
 ): Promise<() => Promise<number>> {
   const startTimes = (): Promise<unknown> =>
     Promise.all(cluster.members.map((member) => member.sql('select pg_postmaster_start_time()')));
-  const [before, stop] = [await startTimes(), new AbortController()];
+  const before = await startTimes();
+  const stop = new AbortController();
   const client = newClient({ ...primary.target, port }, { query_timeout: 10_000 });
   await client.connect();
   await client.query('create table written (n int)');

@@ -18,14 +18,17 @@ const CREATE = `mkdir -p base/5 global pg_xact pg_multixact ../state
 
 export async function watched() {
   const root = await mkdtemp(join(tmpdir(), 'kornak-lost-files-'));
-  const [dataDir, stateDir, backup] = [join(root, 'data'), join(root, 'state'), join(root, 'backup')];
+  const dataDir = join(root, 'data');
+  const stateDir = join(root, 'state');
+  const backup = join(root, 'backup');
   /** Runs in the data directory, which may have been renamed. */
   const shell = async (script: string): Promise<void> => {
     await runChecked(['bash', '-ec', `cd "$DATA" || cd "$DATA.old"\n${script}`], { env: { DATA: dataDir } });
   };
   await mkdir(dataDir);
   await shell(CREATE);
-  const [changes, watches]: [string[], LostFilesWatch[]] = [[], []];
+  const changes: string[] = [];
+  const watches: LostFilesWatch[] = [];
   const newWatch = () => {
     const options = { dataDir, stateDir, clock: realClock } as PostgresOptions;
     const made = new LostFilesWatch(options, (what) => changes.push(what));

@@ -30,7 +30,8 @@ export async function observeEvent(shop: BusyShop, event: BusyEvent, trace: stri
   const { cluster } = shop;
   await prepare(shop, event);
   const nodeOf = await cluster.roles();
-  const [primary, standby] = [nodeOf('leader'), nodeOf('sync_standby')];
+  const primary = nodeOf('leader');
+  const standby = nodeOf('sync_standby');
   const visitors = await shop.startVisitors();
   const warming = await awaitStandby(shop, event, standby, visitors);
   const wasCalm = await visitors.becomeCalm(CALM_BEFORE_MS[event.state], CALM_WITHIN_MS);

@@ -20,7 +20,8 @@ export async function cacheState(node: InstalledNode, path = '', method = 'GET')
     `${CURL} -X ${method} https://${node.address}:8008/kornak/cache/${path}`,
   );
   if (code !== 0) return `unknown (${stderr.trim()})`;
-  const [body, status] = [stdout.slice(0, -3), stdout.slice(-3)];
+  const body = stdout.slice(0, -3);
+  const status = stdout.slice(-3);
   if (status === '404' || body.includes('"patroni":')) return 'unsupported';
   return status === '200' ? (JSON.parse(body) as { state: string }).state : `unknown (HTTP ${status})`;
 }

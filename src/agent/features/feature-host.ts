@@ -222,7 +222,9 @@ export class FeatureHost implements FeatureApi {
     run.hasSkipped = !run.host.acceptsState;
     if (run.hasSkipped) return;
     const { sent } = run;
-    const [setup, state, atMs] = [this.#options.setup(), this.#options.state(), this.#options.clock.bootMs()];
+    const setup = this.#options.setup();
+    const state = this.#options.state();
+    const atMs = this.#options.clock.bootMs();
     const isNewSetup = sent?.setup.local !== setup.local || sent.setup.shared !== setup.shared;
     const skipsMetrics = run.scrape === undefined;
     const isRecent = !isNewSetup && atMs - sent.atMs < CHECK_EVERY_MS;
@@ -236,7 +238,8 @@ export class FeatureHost implements FeatureApi {
     if (message.kind === 'reload') return this.#options.onReload?.();
     if (message.kind === 'ack') {
       if (run.scrape?.isSent === true) {
-        [run.metrics, run.metricsAtMs] = [message.metrics, this.#options.clock.bootMs()];
+        run.metrics = message.metrics;
+        run.metricsAtMs = this.#options.clock.bootMs();
         run.scrape.settle();
         run.scrape = undefined;
       }

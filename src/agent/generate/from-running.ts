@@ -39,7 +39,8 @@ export async function fromRunning(address: string, dsn: string | undefined, cloc
   const place = await withPassword(placeFromDsn(dsn ?? '', process.env));
   const { rows, slots, receivers } = await readServer(place, clock);
   const valueOf = (wanted: string): string => rows.find(({ name }) => name === wanted)?.value ?? '';
-  const [dataDir, configDir] = [valueOf('data_directory'), dirname(valueOf('config_file'))];
+  const dataDir = valueOf('data_directory');
+  const configDir = dirname(valueOf('config_file'));
   const synchronous = synchronousSettings(valueOf(SYNC_NAMES), receivers);
   if (synchronous !== undefined)
     process.stderr.write(`warning: ${withHint(AGENT_ERRORS.syncNamesReplaced({ setting: valueOf(SYNC_NAMES) }))}\n`);

@@ -19,7 +19,8 @@ export async function appendToLog(
     if (fileCount > 0 && size > 0 && size + Buffer.byteLength(line) > fileSizeBytes) {
       await append(path, text, mode);
       await rotate(path, fileCount);
-      [size, text] = [0, ''];
+      size = 0;
+      text = '';
     }
     size += Buffer.byteLength(line);
     text += line;

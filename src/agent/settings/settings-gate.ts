@@ -83,7 +83,8 @@ export class SettingsGate {
     this.#noteServer(snapshot);
     if (!this.#hasServed && snapshot.member?.state === 'running') {
       // A library or file that was missing may have been installed since the previous agent ran.
-      [this.#hasServed, this.#isSettled] = [true, false];
+      this.#hasServed = true;
+      this.#isSettled = false;
       this.#parts.tried.reconsider();
     }
     if (!this.#isSettled) this.#work();

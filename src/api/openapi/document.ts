@@ -46,7 +46,8 @@ export function answersOf(endpoint: Endpoint): Shape['answers'] {
 }
 
 export function openApiDocument(version: string, featureRoutes: readonly FeatureRouteInfo[] = []): JsonSchema {
-  const [get, bare] = [operation(HEALTH_CHECK), operation(HEALTH_CHECK, null)];
+  const get = operation(HEALTH_CHECK);
+  const bare = operation(HEALTH_CHECK, null);
   const check = { get, head: bare, options: bare };
   const paths: Record<string, object> = {
     '/': check,

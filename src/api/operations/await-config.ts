@@ -10,7 +10,8 @@ const WAIT_MAX_MS = 2_000;
  * so the client's next request would otherwise see the old configuration.
  */
 export function awaitConfig(runtimeApi: RuntimeApi, config: JsonObject): Promise<void> {
-  const [writtenMs, written] = [runtimeApi.nowMs(), compactJson(config)];
+  const writtenMs = runtimeApi.nowMs();
+  const written = compactJson(config);
   const isCurrent = ({ observation, lastCluster }: Snapshot): boolean =>
     observation.nowMs >= writtenMs || contentEquals(compactJson(lastCluster?.view.config.raw ?? null), written);
   return new Promise((resolve) => {

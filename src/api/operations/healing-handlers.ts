@@ -13,7 +13,8 @@ import { lacksSpace } from '../../core/model/healing.ts';
 const INVALID_REMOVAL = errorText(400, API_ERRORS.invalidField({ field: 'remove_data', expected: 'true or false' }));
 
 export async function postReinitialize({ body }: ApiRequest, { runtimeApi }: HandlerContext): Promise<Answer> {
-  const [force, fromLeader] = [body['force'] ?? false, body['from_leader'] ?? body['from-leader'] ?? false];
+  const force = body['force'] ?? false;
+  const fromLeader = body['from_leader'] ?? body['from-leader'] ?? false;
   if (typeof force !== 'boolean')
     return errorText(400, API_ERRORS.invalidField({ field: 'force', expected: 'true or false' }));
   if (typeof fromLeader !== 'boolean')

@@ -60,7 +60,8 @@ export function etcdUnreachable(): Answer {
 /** The checks of several proxies arrive together, and only their status code depends on the exact time. */
 function recentDocument(context: HandlerContext): Answer {
   const { cache, runtimeApi } = context;
-  const [snapshot, atMs] = [runtimeApi.snapshot(), runtimeApi.nowMs()];
+  const snapshot = runtimeApi.snapshot();
+  const atMs = runtimeApi.nowMs();
   const known = cache.get('/', snapshot, atMs);
   if (known !== undefined) return known;
   const answer = json(200, documentOf(context));

@@ -14,7 +14,9 @@ export function storedEventsOf(lists: readonly (readonly unknown[])[]): readonly
 
 function eventFrom(value: unknown): StoredEvent | undefined {
   if (!isRecord(value)) return undefined;
-  const [kind, member, wallAt] = [textField(value, 'kind'), textField(value, 'member'), textField(value, 'wallAt')];
+  const kind = textField(value, 'kind');
+  const member = textField(value, 'member');
+  const wallAt = textField(value, 'wallAt');
   const wallMs = Date.parse(wallAt ?? '');
   if (kind === undefined || member === undefined || wallAt === undefined || Number.isNaN(wallMs)) return undefined;
   const evidence = value['evidence'];
@@ -34,7 +36,8 @@ function eventFrom(value: unknown): StoredEvent | undefined {
 }
 
 function requestFrom(value: JsonRecord): Pick<StoredEvent, 'request'> {
-  const [id, route] = [textField(value, 'id'), textField(value, 'route')];
+  const id = textField(value, 'id');
+  const route = textField(value, 'route');
   return id === undefined || route === undefined ? {} : { request: { id, route } };
 }
 

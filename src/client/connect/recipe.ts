@@ -80,7 +80,8 @@ export function recipeFor(endpoints: Endpoints, request: RecipeRequest): Recipe 
 }
 
 function hostListWarnings(driver: DriverName, { addresses, stallSeconds }: Target): readonly string[] {
-  const [{ limit }, title] = [DRIVERS[driver], DRIVER_TITLES[driver]];
+  const { limit } = DRIVERS[driver];
+  const title = DRIVER_TITLES[driver];
   if (addresses.length === 1) return [];
   const slow = `Because of pause_tolerance, a connection can wait ${stallSeconds} s for a listed host that is down. ${USE_ONE_ADDRESS}`;
   if (limit === undefined) return stallSeconds === 0 ? [] : [slow];

@@ -37,8 +37,10 @@ export interface MemberStatus extends PeerStatus {
 export function memberStatusFrom(document: JsonRecord): MemberStatus | undefined {
   if (textField(document, 'state') === undefined) return undefined;
   const peer = peerFields(document);
-  const [agent, kornak] = [recordField(document, 'patroni'), recordField(document, 'kornak')];
-  const [job, repair] = [recordField(kornak, 'job'), recordField(kornak, 'healing')];
+  const agent = recordField(document, 'patroni');
+  const kornak = recordField(document, 'kornak');
+  const job = recordField(kornak, 'job');
+  const repair = recordField(kornak, 'healing');
   return {
     ...peer,
     name: nameField(agent, 'name'),

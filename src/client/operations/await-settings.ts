@@ -25,7 +25,8 @@ export async function awaitSettingsTests(
   observer: Observer,
 ): Promise<TestedMembers> {
   const nowMs = (): number => observer.now().getTime();
-  const [endMs, revision] = [nowMs() + SETTINGS_TEST_MS, start.view.config.revision];
+  const endMs = nowMs() + SETTINGS_TEST_MS;
+  const revision = start.view.config.revision;
   let { view, chosen: members } = start;
   for (;;) {
     const looks = await Promise.all(members.map((member) => look(member, view, revision, client)));

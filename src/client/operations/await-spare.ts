@@ -31,7 +31,8 @@ export async function awaitSpare(
   client: Pick<Client, 'callApi'>,
   observer: Observer,
 ): Promise<void> {
-  const [leader, config] = [leaderMember(view), view.config.value];
+  const leader = leaderMember(view);
+  const config = view.config.value;
   if (leader === undefined || config === undefined || config.synchronousMode === 'off') return;
   const names = stopping.map(({ name }) => name).filter((name) => name !== leader.name);
   if (names.length === 0) return;

@@ -48,7 +48,8 @@ const RECOVERY = 'run "kornakctl switchover --to-cluster FILE" with --resume or 
 /** Finds the switchover to continue, whichever cluster is named first. A finished one counts, so that repeating the command is harmless. */
 export async function findClusterSwitch(given: SwitchClusters, isCancelling: boolean): Promise<SwitchRequest> {
   const read = await readPair(given);
-  const [own, other] = [read.source.view, read.target.view];
+  const own = read.source.view;
+  const other = read.target.view;
   const record = unfinishedSwitch(own) ?? unfinishedSwitch(other) ?? lastOutcome(read);
   const isReversed = (record === switchOf(own)) === (record.role === 'target');
   const ordered = <Each>(pair: Pair<Each>): Pair<Each> =>

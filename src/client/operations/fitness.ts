@@ -45,7 +45,8 @@ export function fitnessWarnings({ members }: ClusterView, successors: readonly M
 }
 
 function drawbackWarnings({ name: member, data }: Member): readonly Warning[] {
-  const [damage, mismatch] = [whyDamaged(data), whyMismatched(data)];
+  const damage = whyDamaged(data);
+  const mismatch = whyMismatched(data);
   const damaged = damage === undefined ? [] : [REPLICATION_ERRORS.damagedSuccessor({ member, detail: damage })];
   if (needsReindex(data)) return [...damaged, REPLICATION_ERRORS.reindexNeeded({ member })];
   return mismatch === undefined ? damaged : [...damaged, REPLICATION_ERRORS.lastResort({ member, detail: mismatch })];

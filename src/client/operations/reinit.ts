@@ -64,7 +64,9 @@ export function planReinit(view: ClusterView, request: ReinitRequest): ReinitPla
     const good = replicas.filter(isGood);
     return good.length > 0 && good.every((member) => members.includes(member)) ? memberNames(good) : undefined;
   };
-  const [leader, copies, successors] = [leaderMember(view), lastOf(replicasOf(view)), lastOf(promotableStandbys(view))];
+  const leader = leaderMember(view);
+  const copies = lastOf(replicasOf(view));
+  const successors = lastOf(promotableStandbys(view));
   const warnings: Warning[] = [];
   if (leader !== undefined && isDamaged(leader.data) && copies !== undefined) {
     const problem = CTL_ERRORS.reinitLastGoodCopy({ leader: leader.name, names: copies });
@@ -155,7 +157,8 @@ async function isComplete(awaited: PendingCopy, client: Client, observer: Observ
 /** A Patroni member reports no progress, so only the time limit applies to it. */
 function followCopy(awaited: PendingCopy, { job, repair }: MemberStatus, observer: Observer): void {
   const { name } = awaited.member;
-  const [{ progress, percent }, { why, attempt }] = [job, repair];
+  const { progress, percent } = job;
+  const { why, attempt } = repair;
   observer.progress(`${name}: ${progress ?? why ?? 'creating replica'}`, percent && percent / 100);
   if (progress !== undefined || why === undefined) awaited.workedMs = awaited.answeredMs;
   noteTry(awaited, attempt);

@@ -31,7 +31,8 @@ const RESTART_MS = 600_000;
 const RELOAD_MS = 15_000;
 const PROBE_MS = 5_000;
 /** These answers are Patroni's, and have no codes of their own. */
-const [FAILED, STILL_STARTING] = ['restart failed', 'postgres is still starting'];
+const FAILED = 'restart failed';
+const STILL_STARTING = 'postgres is still starting';
 const DOWN_STATES: readonly (string | undefined)[] = ['stopped', 'crashed', 'start failed', 'restart failed'];
 const RESTART_STATUSES: Readonly<Record<number, RestartOutcome['kind']>> = {
   200: 'restarted',

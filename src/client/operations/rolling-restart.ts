@@ -243,7 +243,9 @@ function needsPreparation(step: Step, { view }: HealthyCluster, prepared: Prepar
 }
 
 async function prepareLeader(step: Step, before: HealthyCluster, check: HealthCheck, run: Run): Promise<PreparedStep> {
-  const [{ kind, name }, { view, facts }, { client }] = [step, before, run];
+  const { kind, name } = step;
+  const { view, facts } = before;
+  const { client } = run;
   let healthy = before;
   const recheck = async (): Promise<void> => {
     healthy = await waitUntilHealthy({ ...check, earlier: before.states }, client, run.observer);

@@ -52,7 +52,8 @@ export async function waitUntilHealthy(
   observer: Observer,
 ): Promise<HealthyCluster> {
   const nowMs = (): number => observer.now().getTime();
-  const [limit, progress] = [new WaitLimit(nowMs(), check.withinMs), new MemberProgress()];
+  const limit = new WaitLimit(nowMs(), check.withinMs);
+  const progress = new MemberProgress();
   let advancing: string | undefined;
   let mark: bigint | undefined;
   let diagnosis: Diagnosis | undefined;
@@ -128,7 +129,8 @@ export function assertRestartable({ config, members, failover }: ClusterView): v
 
 /** The input for the choice of a step. A member that was not asked is judged by its key, which is enough for a plan. */
 export function memberStates(facts: ClusterFacts): readonly MemberState[] {
-  const [successors, stuck] = [successorsOf(facts), awaitingRestart(facts)];
+  const successors = successorsOf(facts);
+  const stuck = awaitingRestart(facts);
   return facts.members.map((member) => {
     const { name, data, status } = member;
     return {

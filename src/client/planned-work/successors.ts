@@ -10,7 +10,8 @@ import { hasFinding } from './findings.ts';
 
 /** The replicas that can take over once they follow the leader. */
 export function promotable(facts: ClusterFacts): readonly AskedMember[] {
-  const [leader, config] = [lockHolder(facts), configOf(facts)];
+  const leader = lockHolder(facts);
+  const config = configOf(facts);
   return facts.members.filter(
     ({ name, data, status }) =>
       name !== leader?.name &&

@@ -80,7 +80,8 @@ export function awaitingRestart(facts: ClusterFacts): readonly string[] {
 
 /** Undefined if the member leads, or follows the leader and has caught up. */
 export function whyNotReady(member: AskedMember, facts: ClusterFacts): string | undefined {
-  const [symptom, causes] = [symptomOf(member, facts), fitnessLabels(member.data)];
+  const symptom = symptomOf(member, facts);
+  const causes = fitnessLabels(member.data);
   return symptom === undefined || causes.length === 0 ? symptom : `${symptom} (${causes.join(', ')})`;
 }
 
@@ -141,7 +142,8 @@ function reportedProblems(caution: Caution, facts: ClusterFacts): readonly (stri
 
 /** Why no standby could replace the primary right now. Unlike an obstacle, this ignores the members that a failover does not need. */
 export function whyUnprotected(facts: ClusterFacts, sync: SyncState): string | undefined {
-  const [{ paused, synchronousMode }, leader] = [configOf(facts), lockHolder(facts)];
+  const { paused, synchronousMode } = configOf(facts);
+  const leader = lockHolder(facts);
   if (paused) return 'the cluster is in maintenance mode';
   if (leader === undefined || !isRunningPrimary(leader.status)) return 'the cluster has no primary';
   const streaming = facts.members.filter(

@@ -212,7 +212,8 @@ export class Owner implements RunningOperation {
   async #tryLateAdmission(): Promise<boolean> {
     const { operations, admission } = await this.#store.snapshot();
     const revision = operations.find(({ record }) => record.id === this.id)?.revision ?? 0;
-    const [record, ownership] = [this.#record, this.#store.ownership(this.id, await this.#renew())];
+    const record = this.#record;
+    const ownership = this.#store.ownership(this.id, await this.#renew());
     if (!(await this.#store.write([{ id: this.id, revision, record }], admission, ownership))) return false;
     this.#written = { record, atMs: this.#store.clock.bootMs() };
     return true;

@@ -41,7 +41,8 @@ function movePlaces(
   places: Map<string, Location>,
   { written, meant }: { readonly written: string; readonly meant: string },
 ): void {
-  const [from, to] = [pathKey(['postgresql', written]), pathKey(['postgresql', meant])];
+  const from = pathKey(['postgresql', written]);
+  const to = pathKey(['postgresql', meant]);
   for (const [key, place] of document.places) {
     if (key === from || key.startsWith(`${from}\u0000`)) places.set(to + key.slice(from.length), place);
   }

@@ -19,7 +19,8 @@ export function readOptionList(options: unknown, forbidden: readonly string[]): 
   const list: readonly unknown[] = Array.isArray(options) ? options : isRecord(options) ? [options] : [];
   if (typeof options !== 'object' && options !== undefined) problems.push('must be a list of options, or a map');
   const read = list.flatMap((item) => readItem(item, problems));
-  const [refused, accepted] = [read.filter(isForbidden), read.filter((option) => !isForbidden(option))];
+  const refused = read.filter(isForbidden);
+  const accepted = read.filter((option) => !isForbidden(option));
   problems.push(...refused.map(({ name }) => `option ${name} is set by the agent itself`));
   return { arguments: accepted.map(argumentFor), problems };
 

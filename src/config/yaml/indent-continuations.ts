@@ -25,7 +25,10 @@ export function indentContinuations(written: string): string {
 
 /** The start of the first bracketed or quoted value that the library ends too early. */
 function firstCutOff(text: string): number | undefined {
-  let [offset, start, depth, previous] = [0, 0, 0, ''];
+  let offset = 0;
+  let start = 0;
+  let depth = 0;
+  let previous = '';
   for (const lexeme of new Lexer().lex(text)) {
     const isSyntax = previous !== CST.SCALAR;
     previous = lexeme;

@@ -40,7 +40,8 @@ function explained(text: string, offset: number, code: string, message: string):
 function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
   const parser = new Parser(lines.addNewLine);
   lines.addNewLine(0);
-  let [count, errors] = [0, 0];
+  let count = 0;
+  let errors = 0;
   for (const lexeme of new Lexer().lex(text)) {
     if (errors > 0) break;
     count += 1;

@@ -49,7 +49,8 @@ export function whyUnprotected({ label, view }: Side): Obstacle | undefined {
   if (view.config.value === undefined)
     return [`${label} has no valid dynamic configuration`, 'correct it with "kornakctl edit-config"'];
   if (view.config.value.paused) return [`${label} is in maintenance mode`, 'run "kornakctl resume" in that cluster'];
-  const [marked, unaware] = [view.unguarded[0]?.name, unawareMember(view)];
+  const marked = view.unguarded[0]?.name;
+  const unaware = unawareMember(view);
   if (marked !== undefined) return [`${marked} of ${label} may be running as an unguarded primary`, 'start its agent'];
   if (unaware === undefined) return undefined;
   return [`${unaware} of ${label} runs Patroni`, `migrate ${unaware} to Kornak, or stop it`];
@@ -69,7 +70,8 @@ function whyNotPair({ source, target }: Pair): Obstacle | undefined {
     return [`${source.label} is a standby cluster`, 'run this command in the primary cluster'];
   if (settingsOf(target).standbyCluster === undefined)
     return ['it is not a standby cluster', 'check the file of --to-cluster'];
-  const [own, other] = [source.view.initialize.value, target.view.initialize.value];
+  const own = source.view.initialize.value;
+  const other = target.view.initialize.value;
   if (own === other) return undefined;
   return [`its system identifier is ${other}, but that of ${source.label} is ${own}`, 'check the file of --to-cluster'];
 }

@@ -83,7 +83,8 @@ export function settledLeader(side: Side): SwitchReport | undefined {
 
 /** `reason` asks to cancel the switchover, if that is still safe. */
 export function nextStep(pair: Pair, intent: ClusterSwitch, reason: string | undefined): SwitchStep {
-  const [source, target] = [recorded(pair.source, intent.id), recorded(pair.target, intent.id)];
+  const source = recorded(pair.source, intent.id);
+  const target = recorded(pair.target, intent.id);
   if (source === undefined) return prepare(pair, intent, reason);
   if (target === undefined) return wrongCluster(pair.target, intent);
   const both = { source, target };
@@ -146,7 +147,8 @@ function promote({ source, target }: Pair<Recorded>): SwitchStep {
   const end = endOfWal(source);
   if (end === undefined) return wait(`the primary of ${source.label} to stop`);
   if (awaitsFormerPrimary(source)) return wait(`${source.record.primary} of ${source.label} to report its last WAL`);
-  const [{ final }, leader] = [end, leaderReport(target)];
+  const { final } = end;
+  const leader = leaderReport(target);
   if (leader === undefined) return wait(`a running leader in ${target.label}`);
   if (leader.position.timeline === final.timeline && leader.replayedLsn >= final.lsn)
     return write(target, { ...target.record, phase: 'promoting', catchUp: undefined, final });
@@ -173,7 +175,8 @@ export function mayBePromoted(view: ClusterView): boolean {
 
 /** The target has a primary, whose timeline forked at or after the source's final position. */
 function hasTakenOver(target: Recorded): boolean {
-  const [{ final }, { history, term }] = [target.record, target.view];
+  const { final } = target.record;
+  const { history, term } = target.view;
   if (final === undefined || leaderReport(target)?.isPrimary !== true) return false;
   const fork = history.value?.find(({ timeline }) => timeline === final.timeline) ?? term.value?.from;
   return fork !== undefined && comparePositions(fork, final) >= 0;

@@ -90,7 +90,8 @@ export function failoverChain({ taken, story }: RoleChange): FailoverChain {
   const leader = taken.member;
   const promoted = story.find(({ kind, member }) => kind === 'postgres.promoted' && member === leader);
   const previous = previousOf(story, taken);
-  const [suspected, gone] = [suspicionOf(story, taken), keyGone(story, taken)];
+  const suspected = suspicionOf(story, taken);
+  const gone = keyGone(story, taken);
   const detected = gone ?? suspected;
   const seen = detected && lastSeen(story, taken, detected);
   const moments = [
@@ -103,7 +104,8 @@ export function failoverChain({ taken, story }: RoleChange): FailoverChain {
     ...promotion(promoted),
   ].filter((moment) => moment !== undefined);
   const links = moments.map((moment, at) => ({ ...moment, afterMs: since(moment, moments[at - 1]) }));
-  const [first, last] = [links[0], links.at(-1)];
+  const first = links[0];
+  const last = links.at(-1);
   return {
     leader,
     previous,

@@ -54,7 +54,8 @@ export function decodeClusterSwitch(json: string): Decoded<ClusterSwitch | undef
 
 function optionalFields(record: JsonRecord): Partial<ClusterSwitch> {
   const { catch_up: catchUp } = record;
-  const [timeline, lsn] = [timelineFrom(record['final_timeline']), lsnField(record, 'final_lsn')];
+  const timeline = timelineFrom(record['final_timeline']);
+  const lsn = lsnField(record, 'final_lsn');
   return {
     catchUp: isRecord(catchUp) ? catchUp : undefined,
     addedSlot: textField(record, 'added_slot'),

@@ -20,7 +20,8 @@ export function spacedJson(value: unknown): string {
 export function contentEquals(a: string | undefined, b: string | undefined): boolean {
   if (a === b) return true;
   if (a === undefined || b === undefined) return false;
-  const [left, right] = [parseJson(a), parseJson(b)];
+  const left = parseJson(a);
+  const right = parseJson(b);
   return left !== undefined && right !== undefined && sameValue(left.value, right.value, 0);
 }
 
@@ -69,7 +70,8 @@ function sameValue(a: unknown, b: unknown, depth: number): boolean {
   if (a === b) return true;
   if (depth > DEPTH_MAX || typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
   if (Array.isArray(a) !== Array.isArray(b)) return false;
-  const [left, right] = [new Map(Object.entries(a)), new Map(Object.entries(b))];
+  const left = new Map(Object.entries(a));
+  const right = new Map(Object.entries(b));
   if (left.size !== right.size) return false;
   return [...left].every(([name, value]) => right.has(name) && sameValue(value, right.get(name), depth + 1));
 }

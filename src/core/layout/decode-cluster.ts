@@ -82,7 +82,8 @@ export function decodeCluster(keyValues: readonly StoredKey[], revision: number,
 
 /** During a switchover between clusters, its record overrides a `standby_cluster` section that was changed directly in etcd. */
 function withRoleOfSwitch(view: ClusterView): ClusterView {
-  const [record, { config }] = [unfinishedSwitch(view), view];
+  const record = unfinishedSwitch(view);
+  const { config } = view;
   if (record === undefined || config.value === undefined) return view;
   const { raw } = config.value;
   if (JSON.stringify(raw['standby_cluster']) === JSON.stringify(standbySectionOf(record))) return view;

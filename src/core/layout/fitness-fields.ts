@@ -25,7 +25,8 @@ export function fitnessIn(
 /** A check of an unknown kind is answered as the strictest one, because its leader waits for an answer. */
 export function checksIn(record: JsonRecord): Pick<KornakCapabilities, 'successorCheck' | 'passedCheck'> {
   const check = recordField(record, 'successor_check');
-  const [id, passedCheck] = [countField(check, 'id'), countField(record, 'passed_check')];
+  const id = countField(check, 'id');
+  const passedCheck = countField(record, 'passed_check');
   const kind = CHECK_KINDS.find((each) => each === textField(check, 'kind')) ?? 'sessions';
   return {
     ...(id !== undefined && { successorCheck: { id, kind } }),

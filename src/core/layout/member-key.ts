@@ -176,7 +176,8 @@ function featureHostFrom(record: JsonRecord): Pick<KornakCapabilities, 'featureH
 }
 
 function termsFrom(record: JsonRecord): Pick<KornakCapabilities, 'resigned' | 'suspects'> {
-  const [resigned, suspects] = [countField(record, 'resigned'), countField(record, 'suspects')];
+  const resigned = countField(record, 'resigned');
+  const suspects = countField(record, 'suspects');
   return { ...(resigned !== undefined && { resigned }), ...(suspects !== undefined && { suspects }) };
 }
 
@@ -243,7 +244,8 @@ function failoverSlotsFrom(value: unknown): Pick<KornakCapabilities, 'failoverSl
 
 function healingFrom(value: unknown): KornakCapabilities['healing'] {
   if (!isRecord(value)) return undefined;
-  const [rung, why] = [textField(value, 'rung'), textField(value, 'why')];
+  const rung = textField(value, 'rung');
+  const why = textField(value, 'why');
   return rung === undefined || why === undefined ? undefined : { rung, why, tries: countField(value, 'tries') ?? 1 };
 }
 

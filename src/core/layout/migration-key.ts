@@ -12,8 +12,10 @@ export function encodeMigration({ phase, leader, timeline, systemId, wasPaused, 
 export function decodeMigration(text: string): Decoded<Migration | undefined> {
   const record = recordFromJson(text) ?? {};
   const phase = MIGRATION_PHASES.find((each) => each === record['phase']);
-  const [leader, systemId] = [textField(record, 'leader'), textField(record, 'system_id')];
-  const [timeline, urls] = [countField(record, 'timeline'), record['members']];
+  const leader = textField(record, 'leader');
+  const systemId = textField(record, 'system_id');
+  const timeline = countField(record, 'timeline');
+  const urls = record['members'];
   if (
     phase === undefined ||
     leader === undefined ||

@@ -29,7 +29,8 @@ export function encodeRestore({ run, restored }: RestoreRecord): string {
 
 function runFrom(value: unknown): RestoreRun | undefined {
   if (!isRecord(value)) return undefined;
-  const [id, member] = [textField(value, 'id'), textField(value, 'member')];
+  const id = textField(value, 'id');
+  const member = textField(value, 'member');
   const phase = RESTORE_PHASES.find((known) => known === fieldOf(value, 'phase'));
   if (id === undefined || member === undefined || phase === undefined) return undefined;
   const kind = textField(value, 'kind');
@@ -39,7 +40,8 @@ function runFrom(value: unknown): RestoreRun | undefined {
 
 function restoredFrom(value: unknown): Restored | undefined {
   if (!isRecord(value)) return undefined;
-  const [systemId, timeline] = [textField(value, 'system_id'), timelineFrom(fieldOf(value, 'timeline'))];
+  const systemId = textField(value, 'system_id');
+  const timeline = timelineFrom(fieldOf(value, 'timeline'));
   if (systemId === undefined || timeline === undefined) return undefined;
   const earlier = fieldOf(value, 'earlier_system_ids');
   return {

@@ -64,7 +64,8 @@ export function slotReportIn(capabilities: JsonRecord): { readonly slots?: SlotR
 
 export function crashEndIn(capabilities: JsonRecord): { readonly crashEnd?: WalPosition } {
   const end = recordField(capabilities, 'crash_end');
-  const [timeline, lsn] = [timelineFrom(fieldOf(end, 'timeline')), lsnField(end, 'lsn')];
+  const timeline = timelineFrom(fieldOf(end, 'timeline'));
+  const lsn = lsnField(end, 'lsn');
   return timeline === undefined || lsn === undefined ? {} : { crashEnd: { timeline, lsn } };
 }
 
@@ -89,7 +90,8 @@ function gapFrom(record: JsonRecord): SlotGap | undefined {
   if (!isSlotName(name)) return undefined;
   const cause = GAP_CAUSES.find((each) => each === record['cause']) ?? 'missing';
   const awaits = recordField(record, 'awaits');
-  const [member, timeline] = [textField(awaits, 'member'), timelineFrom(fieldOf(awaits, 'timeline'))];
+  const member = textField(awaits, 'member');
+  const timeline = timelineFrom(fieldOf(awaits, 'timeline'));
   return {
     name,
     cause,

@@ -12,7 +12,8 @@ export function positionFields(position: WalPosition | undefined): JsonRecord | 
 export function positionField(record: JsonRecord, name: string): WalPosition | undefined {
   const value = fieldOf(record, name);
   if (!isRecord(value)) return undefined;
-  const [timeline, lsn] = [countField(value, 'timeline'), lsnField(value, 'lsn')];
+  const timeline = countField(value, 'timeline');
+  const lsn = lsnField(value, 'lsn');
   return timeline === undefined || lsn === undefined ? undefined : { timeline, lsn };
 }
 

@@ -35,7 +35,8 @@ export function readLagMs(lag: ReadLag | undefined, nowMs: number): number {
 
 /** The leader publishes its position in etcd at most once per `loopWaitMs`. */
 export function noteReadLag(last: ReadLag | undefined, observation: Observation, loopWaitMs: number): ReadLag {
-  const [before, sql] = [last ?? UNKNOWN, known(observation.postgres.sql)];
+  const before = last ?? UNKNOWN;
+  const sql = known(observation.postgres.sql);
   if (sql?.kind !== 'standby') return sql === undefined ? before : UNKNOWN;
   const newest = leaderPosition(observation, sql, loopWaitMs);
   const noted = { ...newest, sinceMs: Math.min(newest.sinceMs, before.informedMs + GAP_MS) };

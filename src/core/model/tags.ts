@@ -41,7 +41,8 @@ export function tagConflict(
   flag: 'nofailover' | 'nosync',
   priority: 'failover_priority' | 'sync_priority',
 ): string | undefined {
-  const [isOff, number] = [flagOf(tags[flag]), numberOf(tags[priority])];
+  const isOff = flagOf(tags[flag]);
+  const number = numberOf(tags[priority]);
   if (isOff === undefined || number === undefined || isOff === number <= 0) return undefined;
   const shown = isOff ? 'True' : 'False';
   return `Conflicting configuration between ${flag}: ${shown} and ${priority}: ${number}. Defaulting to ${flag}: ${shown}`;

@@ -30,7 +30,11 @@ export function epochMsOf(text: string): number | undefined {
   const match = PATTERN.exec(text.trim());
   if (match === null) return undefined;
   const [, year, month, day, hour, minute, second = '0', fraction = '0', zone = 'Z'] = match;
-  const [m, d, h, min, s] = [Number(month), Number(day), Number(hour), Number(minute), Number(second)];
+  const m = Number(month);
+  const d = Number(day);
+  const h = Number(hour);
+  const min = Number(minute);
+  const s = Number(second);
   if (m < 1 || m > 12 || d < 1 || d > daysIn(Number(year), m) || h > 23 || min > 59 || s > 60) return undefined;
   const minutes = daysTo(Number(year), m, d) * 1440 + h * 60 + min - offsetMinutes(zone);
   return minutes * 60_000 + s * 1000 + Math.floor(Number(`0.${fraction}`) * 1000);

@@ -52,7 +52,8 @@ function leadingNumber(text: string): NumberAndRest | undefined {
 function convert(value: number, unit: string, baseUnit: string): number | undefined {
   const units = table(unit) ?? {};
   const { count, name } = splitBaseUnit(baseUnit);
-  const [from, to] = [units[unit], units[name]];
+  const from = units[unit];
+  const to = units[name];
   if (from === undefined || to === undefined) return undefined;
   const smaller = units[SMALLER[unit] ?? ''];
   const scaled = smaller === undefined ? value * from : roundHalfToEven((value * from) / smaller) * smaller;

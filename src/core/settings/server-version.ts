@@ -2,7 +2,9 @@
 export function serverVersionFrom(text: string): number | undefined {
   const match = /^(\d{1,2})\.(\d{1,4})(?:\.(\d{1,2}))?$/.exec(text.trim());
   if (match === null) return undefined;
-  const [major, second, third] = [Number(match[1]), Number(match[2]), match[3]];
+  const major = Number(match[1]);
+  const second = Number(match[2]);
+  const third = match[3];
   if (major >= 10) return third === undefined ? major * 10_000 + second : undefined;
   return third === undefined ? undefined : major * 10_000 + second * 100 + Number(third);
 }

@@ -92,7 +92,8 @@ function recordedSlots(input: RecordInput): readonly RecordedSlot[] {
   const givenUp = slotsToGiveUp(droppable, primary, freeBytes);
   return usable.map((slot) => {
     const { name, database = '', plugin = '', confirmedFlushLsn } = slot;
-    const [stall, before] = [lastingStall(slot, memory.stalls, nowMs), named(stored.slots, name)];
+    const stall = lastingStall(slot, memory.stalls, nowMs);
+    const before = named(stored.slots, name);
     const isStalled = stall !== undefined || before?.stalledAt === confirmedFlushLsn;
     const isOverdue = stall !== undefined && nowMs - stall.sinceMs >= config.slotAwayDelayMs;
     const isAway = (isOverdue && !slot.active) || before?.idleAt === confirmedFlushLsn;

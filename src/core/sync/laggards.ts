@@ -65,7 +65,8 @@ function noteLags(before: LagWatch['lags'], input: LagInput): LagWatch['lags'] {
     else if (lsn < flushLsn) lags.set(name, { lsn, dueLsn: flushLsn, dueSinceMs: nowMs, blocksSinceMs: undefined });
   }
   for (const name of compare(input, (each) => isLagging(lags, each, nowMs)).blocking) {
-    const [last, lag] = [before.get(name), lags.get(name)];
+    const last = before.get(name);
+    const lag = lags.get(name);
     if (lag !== undefined && last?.lsn === lag.lsn)
       lags.set(name, { ...lag, blocksSinceMs: last.blocksSinceMs ?? nowMs });
   }

@@ -145,7 +145,8 @@ class Resolver {
     }
     if (gone.size === 0) return;
     const count = this.count - gone.size;
-    const [names, voters] = [minus(this.names, gone), minus(this.voters, gone)];
+    const names = minus(this.names, gone);
+    const voters = minus(this.voters, gone);
     const deficit = count - Math.min(this.wanted, names.size);
     this.setVoters(deficit === 0 ? 0 : Math.min(deficit, voters.size - 1), voters, false);
     this.setNames(count, names);
@@ -185,11 +186,14 @@ class Resolver {
   }
 
   private setVoters(wantedQuorum: number, wantedVoters: ReadonlySet<string>, isAdjusted = true): void {
-    let [quorum, voters] = [wantedQuorum, wantedVoters];
+    let quorum = wantedQuorum;
+    let voters = wantedVoters;
     if (quorum < 0 || (quorum > 0 && quorum >= voters.size)) throw new NoMove(`quorum ${quorum} of ${voters.size}`);
     // No voter is published until a standby has caught up.
-    if (this.confirmed === 0 && this.voters.size === 0) [quorum, voters] = [0, new Set()];
-    else if (isAdjusted) quorum += Math.max(this.count - this.confirmed, 0);
+    if (this.confirmed === 0 && this.voters.size === 0) {
+      quorum = 0;
+      voters = new Set();
+    } else if (isAdjusted) quorum += Math.max(this.count - this.confirmed, 0);
     if (quorum === this.quorum && isSame(voters, this.voters)) {
       if (voters.size === 0) throw RESTART;
       return;

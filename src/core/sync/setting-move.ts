@@ -10,7 +10,8 @@ export interface SettingMove {
 /** The server's setting is already equivalent to `wanted`. */
 function says(text: string, wanted: string): boolean {
   if (text === wanted) return true;
-  const [there, here] = [parseSyncNames(text), parseSyncNames(wanted)];
+  const there = parseSyncNames(text);
+  const here = parseSyncNames(wanted);
   const isSame = there.names.every((name) => here.names.some((other) => isSameName(other, name)));
   const isMeant = there.readable && there.method === here.method && there.count === here.count;
   return isMeant && isSame && there.names.length > 0 && there.names.length === here.names.length;

@@ -20,7 +20,8 @@ export class ProgressLine {
   readonly #timer = setInterval(() => (this.#isTerminal ? this.#draw() : this.#print()), PACE_MS).unref();
 
   set(what: string | undefined, part?: number): void {
-    [this.#what, this.#part] = [what, part];
+    this.#what = what;
+    this.#part = part;
     if (what === undefined) this.wipe();
   }
 
@@ -38,7 +39,8 @@ export class ProgressLine {
     try {
       return await work();
     } finally {
-      [this.#isHeld, this.#sinceMs] = [false, PROCESS_CLOCK.bootMs()];
+      this.#isHeld = false;
+      this.#sinceMs = PROCESS_CLOCK.bootMs();
     }
   }
 
@@ -54,7 +56,8 @@ export class ProgressLine {
       return;
     const percent = typeof this.#part === 'number' ? ` (${Math.round(this.#part * 100)} %)` : '';
     process.stderr.write(`[${Math.floor((nowMs - this.#sinceMs) / 1000)} s] ${this.#what}${percent}\n`);
-    [this.#printed, this.#outputAtMs] = [this.#what, nowMs];
+    this.#printed = this.#what;
+    this.#outputAtMs = nowMs;
   }
 
   #draw(): void {

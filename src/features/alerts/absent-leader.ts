@@ -52,7 +52,8 @@ export class AbsentLeader {
 
   /** Starts a login during an absence, unless one is running. */
   check(): void {
-    const [absence, nowMs] = [this.#absence, this.#clock.bootMs()];
+    const absence = this.#absence;
+    const nowMs = this.#clock.bootMs();
     if (absence?.isChecking === false && nowMs < absence.endMs) void this.#logIn(absence, nowMs);
   }
 

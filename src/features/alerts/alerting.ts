@@ -217,7 +217,8 @@ export class Alerting {
   }
 
   #verdict(): Verdict {
-    const [{ readings }, { parts }] = [this.collector, this.#observation];
+    const { readings } = this.collector;
+    const { parts } = this.#observation;
     const members = membersFrom(parts.view, [...parts.members, ...(readings.members ?? [])]);
     return verdictOf({
       ...readings,

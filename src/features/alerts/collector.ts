@@ -154,7 +154,8 @@ export class Collector {
     const config = member.config();
     if (this.#etcd?.config !== config) {
       this.#etcd?.probe.close();
-      [this.#etcd, this.#certificates] = [undefined, undefined];
+      this.#etcd = undefined;
+      this.#certificates = undefined;
       this.#etcd = { config, probe: await memberEtcdProbe(config, this.#context.clock) };
     }
     const { probe } = this.#etcd;

@@ -78,7 +78,8 @@ function readAppliedFile({ setup }: Service): Promise<string | undefined> {
 export async function saveSettings(service: Service): Promise<'saved' | 'unchanged' | 'failed'> {
   const { setup, watcher } = service;
   const { context } = setup;
-  const [newest, config] = [watcher.inspection?.catalog.backups.at(-1), context.cluster().view?.config.raw];
+  const newest = watcher.inspection?.catalog.backups.at(-1);
+  const config = context.cluster().view?.config.raw;
   try {
     const text = await readAppliedFile(service);
     const file = text === undefined ? undefined : readYaml(text, APPLIED_FILE_NAME).map;

@@ -33,7 +33,8 @@ export class AttendedStep {
       const end = (shortfall: string | undefined): void => {
         if (stopped.signal.aborted) return;
         this.#cancelTimer?.();
-        [this.#running, this.#last] = [undefined, { state: 'done', shortfall }];
+        this.#running = undefined;
+        this.#last = { state: 'done', shortfall };
       };
       this.#running = { stopped, ended: this.#work.run(stopped.signal).catch(reasonOf).then(end) };
     }
@@ -55,6 +56,7 @@ export class AttendedStep {
     if (this.#running === undefined) return;
     this.#cancelTimer?.();
     this.#running.stopped.abort();
-    [this.#running, this.#last] = [undefined, { state: 'stopped' }];
+    this.#running = undefined;
+    this.#last = { state: 'stopped' };
   }
 }

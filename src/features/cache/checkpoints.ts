@@ -36,7 +36,8 @@ export class Checkpoints {
   /** Returns why the shutdown may still take long. After `signal`, PostgreSQL finishes the checkpoint that it has begun. */
   async run(signal: AbortSignal): Promise<string | undefined> {
     if (this.#member.status()?.isPrimary !== true) return 'it is not the primary';
-    [this.#rounds, this.#isFilling] = [[], false];
+    this.#rounds = [];
+    this.#isFilling = false;
     // A commit overwrites blocks that exist. If this fails, so does the measurement, which reports it.
     await writeFile(this.#testFile, '\n', { flush: true }).catch(() => undefined);
     await this.#member.sql({ timeoutMs: STEP_MS, signal }, async (query) => {
@@ -69,7 +70,9 @@ export class Checkpoints {
   async #round(query: Query): Promise<CheckpointRound> {
     const { clock, log } = this.#context;
     const position = async (): Promise<number> => Number((await query(POSITION))[0]?.['bytes']);
-    const [before, startedMs, ended] = [await position(), clock.bootMs(), new AbortController()];
+    const before = await position();
+    const startedMs = clock.bootMs();
+    const ended = new AbortController();
     const stall = this.#longestWriteMs(ended.signal).catch((error: unknown) => {
       log.log('WARNING', `cannot measure the disk's latency during a checkpoint: ${reasonOf(error)}`);
       return 0;

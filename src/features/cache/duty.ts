@@ -7,7 +7,8 @@ const REPLAY_BEHIND_BYTES = 64n * 2n ** 20n;
 
 /** The primary whose buffers this replica could read now. There is none once its stream has ended, as in an election. */
 export function sourceFor(name: string, view: ClusterView): Member | undefined {
-  const [leader, own] = [leaderMember(view), view.members.find((member) => member.name === name)];
+  const leader = leaderMember(view);
+  const own = view.members.find((member) => member.name === name);
   if (own === undefined || leader?.name === name || !followsLeader(own.data)) return undefined;
   return isRunningPrimary(leader?.data) && leader?.data.kornak !== undefined ? leader : undefined;
 }

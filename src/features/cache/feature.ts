@@ -77,7 +77,8 @@ export const cacheFeature: Feature<'cache', State> = {
   start(context) {
     const { member } = context;
     if (member === undefined) return undefined;
-    const [warmer, checkpoints] = [new Warmer(context, member), new Checkpoints(context, member)];
+    const warmer = new Warmer(context, member);
+    const checkpoints = new Checkpoints(context, member);
     const steps = {
       warming: new AttendedStep(context, {
         run: (signal) => warmer.warmNow(signal),

@@ -56,7 +56,8 @@ export async function fillSegment(
 
 async function fillTo(target: number, senders: readonly number[], query: Query): Promise<void> {
   const endMs = performance.now() + FILL_MS;
-  let [bytes, roundTripMs] = [PIECE.minBytes, Infinity];
+  let bytes = PIECE.minBytes;
+  let roundTripMs = Infinity;
   for (let position = await selectRow<Position>(query, POSITION); position.lsn < target;) {
     const startMs = performance.now();
     if (startMs > endMs)

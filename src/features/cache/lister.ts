@@ -60,7 +60,10 @@ export class Lister {
     this.#context = context;
     this.#member = member;
     context.onChange(() => {
-      if (member.status()?.isLeader !== true) [this.#list, this.#last] = [undefined, undefined];
+      if (member.status()?.isLeader !== true) {
+        this.#list = undefined;
+        this.#last = undefined;
+      }
     });
   }
 

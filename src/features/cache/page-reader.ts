@@ -24,7 +24,8 @@ export type ReadPages = (path: string, ranges: readonly PageRange[]) => AsyncIte
 
 /** The result throws once `signal` is aborted. */
 export function pageReader({ dataDir, clock, pageBytes, signal, priority }: ReaderOptions): ReadPages {
-  const [pace, buffer] = [new Pace(), Buffer.allocUnsafe(READ_BYTES)];
+  const pace = new Pace();
+  const buffer = Buffer.allocUnsafe(READ_BYTES);
   return async function* (path, ranges) {
     signal.throwIfAborted();
     if (ranges.length === 0) return;
@@ -32,7 +33,9 @@ export function pageReader({ dataDir, clock, pageBytes, signal, priority }: Read
     if (handle === undefined) return;
     try {
       for (const { first, count } of ranges) {
-        const [startedMs, sectors, bytes] = [performance.now(), process.resourceUsage().fsRead, count * pageBytes];
+        const startedMs = performance.now();
+        const sectors = process.resourceUsage().fsRead;
+        const bytes = count * pageBytes;
         await handle.read(buffer, 0, bytes, first * pageBytes);
         const diskBytes = (process.resourceUsage().fsRead - sectors) * SECTOR_BYTES;
         const pauseMs = pace.after({ startedMs, endedMs: performance.now(), bytes, diskBytes }, priority());

@@ -20,7 +20,8 @@ export function encodePages(pages: readonly number[]): string {
 /** In ascending order, and without the pages of `except`. */
 export function decodePages(encoded: string, except?: string): readonly number[] {
   if (encoded === except) return [];
-  const [bitmap, excluded] = [bitmapOf(encoded), except === undefined ? undefined : bitmapOf(except)];
+  const bitmap = bitmapOf(encoded);
+  const excluded = except === undefined ? undefined : bitmapOf(except);
   const pages: number[] = [];
   for (let at = 0; at < bitmap.length; at += 1) {
     const bits = (bitmap[at] ?? 0) & ~(excluded?.[at] ?? 0);

@@ -42,7 +42,8 @@ export class WarmPages {
     const files = [...this.#files.values()];
     const total = pageCount(files);
     const picks = total === 0 ? [] : Array.from({ length: SAMPLE.pages }, () => randomInt(total));
-    let [before, misses] = [0, 0];
+    let before = 0;
+    let misses = 0;
     for (const { path, pages, count } of files) {
       const indexes = picks.map((pick) => pick - before).filter((index) => index >= 0 && index < count);
       before += count;

@@ -68,10 +68,14 @@ export class Warmer {
 
   /** Does what is due, which can take an hour. Call it every few seconds. */
   async review(): Promise<void> {
-    const [nowMs, term] = [this.#context.clock.bootMs(), this.#context.cluster().view?.leader?.term];
+    const nowMs = this.#context.clock.bootMs();
+    const term = this.#context.cluster().view?.leader?.term;
     if (this.#running !== undefined) return;
-    if (term !== this.#term)
-      [this.#term, this.#nextMs, this.#outcome] = [term, nowMs + SETTLE_MS, { state: 'starting' }];
+    if (term !== this.#term) {
+      this.#term = term;
+      this.#nextMs = nowMs + SETTLE_MS;
+      this.#outcome = { state: 'starting' };
+    }
     const source = nowMs >= this.#nextMs ? this.#source(false) : undefined;
     if (source !== undefined) await this.#run({ source, stopped: new AbortController(), isUrgent: false });
   }
@@ -89,7 +93,8 @@ export class Warmer {
 
   async #runUrgently(signal: AbortSignal): Promise<string | undefined> {
     if (!this.#context.settings().warms || signal.aborted) return undefined;
-    const [source, stopped] = [this.#source(true), new AbortController()];
+    const source = this.#source(true);
+    const stopped = new AbortController();
     if (source === undefined) return 'it does not follow the primary';
     signal.addEventListener('abort', () => stopped.abort());
     await this.#run({ source, stopped, isUrgent: true });
@@ -102,7 +107,8 @@ export class Warmer {
   }
 
   #source(isUrgent: boolean): Member | undefined {
-    const [{ view }, { name }] = [this.#context.cluster(), this.#context];
+    const { view } = this.#context.cluster();
+    const { name } = this.#context;
     if (view === undefined || !this.#context.settings().warms) return undefined;
     const isExpected = isUrgent || (view.config.value?.paused !== true && isLikelySuccessor(name, view));
     return isExpected ? sourceFor(name, view) : undefined;
@@ -121,7 +127,8 @@ export class Warmer {
       this.#outcome = isStopped ? { state: 'starting' } : { state: 'backoff', reason: reasonOf(error) };
       return isStopped ? SETTLE_MS : ROUND_MS;
     });
-    [this.#running, this.#nextMs] = [undefined, clock.bootMs() + waitMs];
+    this.#running = undefined;
+    this.#nextMs = clock.bootMs() + waitMs;
     const { state, reason } = this.#outcome;
     if (state === 'backoff' && reason !== before) log.log('WARNING', `cannot warm the cache: ${reason}`);
   }
@@ -160,11 +167,13 @@ export class Warmer {
 
   async #fill(list: BufferList, read: ReadPages): Promise<void> {
     const { clock, log } = this.#context;
-    const [startedMs, isFirst] = [clock.bootMs(), this.#pages.isEmpty || this.#outcome.state !== 'warm'];
+    const startedMs = clock.bootMs();
+    const isFirst = this.#pages.isEmpty || this.#outcome.state !== 'warm';
     if (isFirst) this.#outcome = { state: 'warming' };
     // The available memory includes the kernel's cache. The other half stays with this member's own queries.
     await this.#pages.follow(list, Math.min(freemem(), memoryBytes().all) / 2, read);
-    const [bytes, wanted] = [this.#pages.readBytes, this.#wantedBytes()];
+    const bytes = this.#pages.readBytes;
+    const wanted = this.#wantedBytes();
     const reason = `its memory has room for only ${sizeText(bytes)} of ${sizeText(wanted)}`;
     this.#outcome = { state: 'warm', ...(bytes < wanted && { reason }) };
     if (!isFirst) return;

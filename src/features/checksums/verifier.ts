@@ -181,7 +181,8 @@ export class Verifier {
     const before = await this.#currentRecord();
     let pass = before.pass ?? { bytes: 0 };
     let record: ChecksumRecord = { ...before, pass, lacks_checksums: undefined };
-    let [savedMs, allowedMs] = [clock.bootMs(), clock.bootMs()];
+    let savedMs = clock.bootMs();
+    let allowedMs = clock.bootMs();
     for await (const { bytes, suspects, next } of files.scan(pass.next)) {
       const damaged = await this.#confirm(files, suspects, record);
       if (damaged === undefined || turn.lost.aborted || !this.#mayRead(record)) return this.#save(record);

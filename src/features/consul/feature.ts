@@ -45,7 +45,9 @@ function currentService(context: Context): ReturnType<typeof wantedService> {
 }
 
 async function update(context: Context, registration: Registration): Promise<void> {
-  const [service, atMs, { confirmed }] = [currentService(context), context.clock.bootMs(), registration];
+  const service = currentService(context);
+  const atMs = context.clock.bootMs();
+  const { confirmed } = registration;
   if (service === 'unchanged') return;
   const isSame = confirmed !== undefined && isDeepStrictEqual(confirmed.service, service);
   if (isSame && (service === 'none' || atMs - confirmed.atMs < VERIFY_MS)) return;

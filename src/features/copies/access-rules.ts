@@ -14,7 +14,8 @@ export async function memberAccessRules(local: Instance): Promise<Readonly<Recor
   const { context, member, binaries } = local;
   const fileOf = (setting: string, name: string): string =>
     configuredParameter(local, setting) || join(configDirOf(member.config().postgresql), name);
-  const [hba, ident] = [fileOf('hba_file', 'pg_hba.conf'), fileOf('ident_file', 'pg_ident.conf')];
+  const hba = fileOf('hba_file', 'pg_hba.conf');
+  const ident = fileOf('ident_file', 'pg_ident.conf');
   const rules =
     binaries.majorVersion >= INCLUDE_SINCE
       ? `include_if_exists ${quoted(hba)}\n`

@@ -32,7 +32,8 @@ export interface Exchange {
 }
 
 export async function planExchange({ dataDir, incomingLabel, keptLabel, majorVersion }: Exchange): Promise<Move[]> {
-  const [incoming, kept] = [parked(dataDir, incomingLabel), parked(dataDir, keptLabel)];
+  const incoming = parked(dataDir, incomingLabel);
+  const kept = parked(dataDir, keptLabel);
   const moves: Move[] = (await isEmptyDirectory(dataDir)) ? [] : [{ from: dataDir, to: kept }];
   const walHome = await walHomeOf(dataDir);
   for (const link of (await linksIn(dataDir)).filter(({ name }) => name !== 'pg_wal' || walHome !== undefined)) {

@@ -120,7 +120,8 @@ async function followFiles(serving: Serving, files: TlsFiles): Promise<void> {
   if (stamp !== undefined && stamp === serving.stamp) return;
   const tls = await readTls(files, serving.tls);
   if (tls !== serving.tls) serving.listener.replaceCertificate(tls);
-  [serving.tls, serving.stamp] = [tls, stamp];
+  serving.tls = tls;
+  serving.stamp = stamp;
 }
 
 /** Undefined if a file is missing, or so new that another write could get the same time. */

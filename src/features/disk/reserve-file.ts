@@ -46,7 +46,8 @@ export function resizeReserve(
       const args = ['--length', String(bytes), path];
       if ((await runProgram({ program: 'fallocate', args, runAs, deadline })).code === 0) return;
     }
-    const [chunk, end] = [Buffer.alloc(CHUNK_BYTES), Math.min(bytes, size + STEP_BYTES)];
+    const chunk = Buffer.alloc(CHUNK_BYTES);
+    const end = Math.min(bytes, size + STEP_BYTES);
     for (let at = size; at < end && !isOver(deadline); at += CHUNK_BYTES) {
       await promisify(randomFill)(chunk);
       await file.writeFile(chunk.subarray(0, end - at));

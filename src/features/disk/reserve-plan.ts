@@ -25,7 +25,8 @@ const RELEASED_MS = 60_000;
 /** 0 deletes the file, and undefined leaves it alone. A disk that fills never shrinks it, because the writer would take the space. */
 export function nextReserveBytes(situation: ReserveSituation): number | undefined {
   const { volume, file } = situation;
-  const [wanted, held] = [wantedBytes(situation), file?.bytes ?? 0];
+  const wanted = wantedBytes(situation);
+  const held = file?.bytes ?? 0;
   if (wanted === 0) return file && 0;
   // The size of a pooled file system varies all the time.
   if (Math.abs(wanted - held) <= wanted / 20) return undefined;

@@ -68,7 +68,8 @@ export class Reserves {
   ): Promise<void> {
     const file = await readReserve(path);
     if (file === undefined && use === 'none') return;
-    const [setting, volume] = [this.#context.settings().reserve, await volumeOf(path)];
+    const setting = this.#context.settings().reserve;
+    const volume = await volumeOf(path);
     const bytes = nextReserveBytes({ setting, use, volume, file, ...cluster, nowMs: Date.now() });
     if (bytes === undefined) return;
     const work = { runAs: this.#member.runAs, deadline: this.#deadline() };

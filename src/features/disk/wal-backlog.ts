@@ -51,7 +51,8 @@ export class WalRemover {
   }
 
   async run(nowMs: number): Promise<void> {
-    const [member, signal] = [this.#member, this.#signal];
+    const member = this.#member;
+    const signal = this.#signal;
     if (member.status()?.state !== 'running') return;
     const { totalBytes, freeBytes } = await this.#measure(join(member.dataDir, 'pg_wal'));
     if (freeBytes < CHECKPOINT_BYTES || freeBytes >= marginOf(totalBytes)) return;

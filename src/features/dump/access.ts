@@ -78,7 +78,8 @@ export async function readAccess(
   if (!isOwn) return { ...foreign, owner, grants, coOwners: coOwnersOf(catalog, owner, groupName(name, 'owner')) };
   const dumped = stored.dump.system_id === id ? stored.dumped : { ...stored.dumped, oid: undefined };
   const databases = await selectRows<LiveDatabase>(query, DATABASES, [name, dumped.oid ?? null]);
-  const [memberships, createsRoles] = [membershipsIn(stored.roles), request.roles === true];
+  const memberships = membershipsIn(stored.roles);
+  const createsRoles = request.roles === true;
   return { catalog, isOwn, isGuess, ...successionOf({ dumped, memberships, catalog, databases, createsRoles }) };
 }
 

@@ -53,9 +53,12 @@ export async function checkedFile(path: string, signal: AbortSignal): Promise<Du
 
 /** psql would accept a truncated script. */
 async function checkScript(chunks: AsyncIterable<Buffer>): Promise<Omit<DumpFile, 'path' | 'format'>> {
-  let [tail, isDump, hasScheduler] = ['\n', false, false];
+  let tail = '\n';
+  let isDump = false;
+  let hasScheduler = false;
   let trailer: string | undefined;
-  let [hasLookup, hasViews] = [false, false];
+  let hasLookup = false;
+  let hasViews = false;
   const triggers: Triggers = { isInside: false, compare: false, needSettings: false };
   for await (const chunk of chunks) {
     const text = tail + chunk.toString('latin1');

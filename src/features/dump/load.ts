@@ -144,7 +144,8 @@ async function settlePaths(
   { settings, server }: OpenDump,
   loading: readonly FixedPath[],
 ): Promise<SettledPaths> {
-  const [path, refreshes] = [functionPath(settings), server.version >= RESTRICTS_REFRESH_SINCE];
+  const path = functionPath(settings);
+  const refreshes = server.version >= RESTRICTS_REFRESH_SINCE;
   await fixPaths(target, database, loading, resetStatement);
   const lasting = await asSuperuser(target, (query) => readFixedPaths(query, path, { refreshes }), database);
   const guesses = await asSuperuser(target, (query) => readGuesses(query, path, { loading, lasting }), database);

@@ -73,7 +73,8 @@ const FINDINGS = `select ${LOCALE_OPTIONS} as locale, array(select oid::regclass
 
 export async function restoreOwned(job: Job, user: string): Promise<Restored> {
   const { target, task, request, source: file, scratch, database } = job;
-  const [users, replaces] = [usersOf(job.access.catalog), await isReplacing(job, user)];
+  const users = usersOf(job.access.catalog);
+  const replaces = await isReplacing(job, user);
   const found = await readDestination(target, database, { user, replaces, keepsUsers: keepsUsers(request, users) });
   const destination = { ...found, locale: found.locale ?? file.stored?.dumped.options ?? null };
   const warnings = [...checkUser(user, destination), ...destination.warnings, ...keptUsersNotes(request, users)];
@@ -169,7 +170,8 @@ async function tidy({ target }: Job, staging: Staging): Promise<readonly string[
 /** Policies for the original's owners and groups apply to those of the copy instead. */
 async function adaptPolicies(query: Query, { source, access }: Job, destination: Destination): Promise<void> {
   if (source.stored === undefined) return;
-  const [{ database, owner, catalog }, original] = [destination, source.stored.dumped];
+  const { database, owner, catalog } = destination;
+  const original = source.stored.dumped;
   const heirs = new Map([
     ...[original.owner, groupName(original.name, 'owner'), ...access.formerOwners].map(
       (name) => [name, owner] as const,

@@ -70,7 +70,8 @@ export async function restoreDump(context: Context, request: DumpRestoreRequest,
 }
 
 async function restoreData(context: Context, request: DumpRestoreRequest, task: Task): Promise<DumpRestored & Outcome> {
-  const [{ signal }, { member }] = [task, context];
+  const { signal } = task;
+  const { member } = context;
   task.progress({ phase: 'checking the dump' });
   if (request.mask !== undefined) statementsOf(request.mask);
   const source = await sourceOf(context, request, signal);

@@ -28,7 +28,8 @@ export async function releaseNames(query: Query, created: readonly string[]): Pr
   const roles = await selectRows<Returned>(query, RETURNED, [WITHOUT_LOGIN, WITHOUT_RIGHTS, created]);
   const released = new Map<string, string | null>();
   for (const role of roles.filter(({ wasLogin, isUsed }) => wasLogin || !isUsed)) {
-    const [from, to] = [identifier(role.name), role.isUsed ? withSuffix(role.name, `_dropped_${role.oid}`) : null];
+    const from = identifier(role.name);
+    const to = role.isUsed ? withSuffix(role.name, `_dropped_${role.oid}`) : null;
     await query(
       to === null
         ? `DROP ROLE ${from}`

@@ -62,7 +62,8 @@ async function runTriggers(
   commands: readonly Command[],
 ): Promise<void> {
   const { target, database } = load;
-  const [operators, sql] = [await asSuperuser(target, readOperators, database), await readScript(target, ...source)];
+  const operators = await asSuperuser(target, readOperators, database);
+  const sql = await readScript(target, ...source);
   if (operators?.suits(sql) !== true) return void (await runPipeline(target, 'psql', ...source, ...commands));
   const path = join(target.dir, 'triggers');
   const settings = `SET client_encoding = UTF8; SET search_path = ${OPERATOR_SCHEMA};\n`;

@@ -62,7 +62,8 @@ export async function withTools<T>(
   await ensureDirectory(stateDir, member.runAs);
   const caller = { options: { ...postgresql, stateDir, runAs: member.runAs }, binaries };
   const pathOf = (name: string): string => programIn(binaries.dir, name, postgresql);
-  const [place, addresses] = [{ ...upstream, database: ownDatabase, login }, publishedAddresses(context)];
+  const place = { ...upstream, database: ownDatabase, login };
+  const addresses = publishedAddresses(context);
   const target = { place, addresses, deadline, program: pathOf, runAs: member.runAs, dir: stateDir };
   return await withToolLogin(caller, { login, upstream, pairs: { dbname: ownDatabase } }, (given) =>
     work({

@@ -72,8 +72,10 @@ export function clusterSamples(source: HistorySource, period: Period): Promise<r
 
 /** The last hour in full detail, and the time before it in steps of two minutes. Empty if no member has a history. */
 export async function recentSamples(source: HistorySource, spanMs: number): Promise<readonly Sample[]> {
-  const [nowMs, { stepMs }] = [Date.now(), TIERS[1]];
-  const [start, middle] = [startOf(nowMs - spanMs, stepMs), startOf(nowMs - HOUR_MS, stepMs)];
+  const nowMs = Date.now();
+  const { stepMs } = TIERS[1];
+  const start = startOf(nowMs - spanMs, stepMs);
+  const middle = startOf(nowMs - HOUR_MS, stepMs);
   const parts = [
     { from_ms: start, to_ms: middle, step_ms: stepMs },
     { from_ms: middle, to_ms: startOf(nowMs, SLICE_MS), step_ms: SLICE_MS },

@@ -27,7 +27,8 @@ export function startOf(atMs: number, stepMs: number): number {
 
 /** Widens the period to the finest steps that are kept for it and for the period before. It is empty if nothing of it is kept. */
 export function stepsOf(period: Period, nowMs: number): Steps {
-  const [from, to] = [Math.max(period.from_ms, nowMs - KEPT_MS), Math.min(period.to_ms, nowMs)];
+  const from = Math.max(period.from_ms, nowMs - KEPT_MS);
+  const to = Math.min(period.to_ms, nowMs);
   const isRecent = from - (to - from) >= nowMs - FINEST_MS;
   const stepMs = TIERS.slice(isRecent ? 0 : 1).find((it) => to - from <= POINTS_MAX * it.stepMs)?.stepMs ?? HOUR_MS;
   const end = to <= from ? startOf(from, stepMs) : Math.ceil(to / stepMs) * stepMs;
@@ -43,7 +44,8 @@ export function inFewerSteps(steps: Steps): readonly Steps[] {
   // A coarse step blurs when a failover happened, which would distort a short period.
   if (steps.to_ms - steps.from_ms < (POINTS_MAX / 2) * steps.step_ms) return [steps];
   const stepMs = TIERS.find((tier) => tier.stepMs > steps.step_ms)?.stepMs ?? steps.step_ms;
-  const [from, to] = [Math.ceil(steps.from_ms / stepMs) * stepMs, startOf(steps.to_ms, stepMs)];
+  const from = Math.ceil(steps.from_ms / stepMs) * stepMs;
+  const to = startOf(steps.to_ms, stepMs);
   const parts = [
     { ...steps, to_ms: from },
     { from_ms: from, to_ms: to, step_ms: stepMs },

@@ -55,7 +55,8 @@ export function featureKeys({ store, feed, clock, root, held }: KeyParts): Featu
       return outcome.reads[0] && decoded(outcome.reads[0]);
     },
     async write(name, record, revision) {
-      const [key, value] = [root + name, record && compactJson(record)];
+      const key = root + name;
+      const value = record && compactJson(record);
       const change = value === undefined ? ({ kind: 'delete', key } as const) : ({ kind: 'put', key, value } as const);
       const outcome = await store.txn({ compares: [{ target: 'mod', key, revision }], success: [change] }, BUDGET);
       if ('why' in outcome) {

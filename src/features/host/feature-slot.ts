@@ -44,7 +44,8 @@ export class FeatureSlot {
   }
 
   configure(sources: FeatureSources): void {
-    const [feature, wasConfigured] = [this.#name, this.#isConfigured];
+    const feature = this.#name;
+    const wasConfigured = this.#isConfigured;
     this.#sources = sources;
     const decoded = featureSettingsOf(sources, feature);
     const invalid =

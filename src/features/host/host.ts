@@ -65,7 +65,8 @@ export class Host {
       onCluster?.(this.#feed.state());
       this.changed();
     });
-    const [clock, feed] = [PROCESS_CLOCK, this.#feed];
+    const clock = PROCESS_CLOCK;
+    const feed = this.#feed;
     this.breaker = new SharedCrashBreaker({
       member: options.name,
       clock,

@@ -109,7 +109,8 @@ function leftOut({ usedRoles, omittedExtensions, signature, omittedObjects, excl
 }
 
 function generalNotes({ request, survey, destination, adaptations }: Findings, locale: string): readonly string[] {
-  const [original, existing] = [localeText(survey.locale), destination.locale && localeText(destination.locale)];
+  const original = localeText(survey.locale);
+  const existing = destination.locale && localeText(destination.locale);
   return [
     ...(original === locale ? [] : [`The source has ${original}, so text may sort differently here.`]),
     ...((existing ?? locale) === locale

@@ -97,7 +97,8 @@ export async function inParallel<T extends Primary, Item>(
   { items, jobs }: { readonly items: readonly Item[]; readonly jobs: number },
   worker: (target: T, queue: Iterable<Item>) => Promise<void>,
 ): Promise<void> {
-  const [failed, queue] = [new AbortController(), items.values()];
+  const failed = new AbortController();
+  const queue = items.values();
   const start = (): Promise<void> =>
     worker(alsoStoppedBy(target, failed.signal), queue).catch((error: unknown) => failed.abort(error));
   await allEnded(items.slice(0, jobs).map(start));

@@ -27,7 +27,8 @@ export function afterRound(before: Silences, hosts: readonly WatchedHost[], repl
   const hasWitness = hosts.some(({ address }) => replies.get(address) === 'answered');
   const after = new Map<string, Silence>();
   for (const { address } of hosts.filter(({ isWitnessOnly }) => !isWitnessOnly)) {
-    const [known, reply] = [before.get(address), replies.get(address)];
+    const known = before.get(address);
+    const reply = replies.get(address);
     if (reply === 'answered') after.set(address, { rounds: 0, witnessed: 0 });
     else if (known !== undefined) {
       const isEvidence = hasWitness && reply === undefined;

@@ -88,7 +88,8 @@ export async function callPatroni(
   path: string,
   body?: JsonRecord,
 ): Promise<unknown> {
-  const [method, address] = [body === undefined ? 'GET' : 'PATCH', httpUrlFrom(apiUrl)?.origin ?? apiUrl] as const;
+  const method = body === undefined ? 'GET' : 'PATCH';
+  const address = httpUrlFrom(apiUrl)?.origin ?? apiUrl;
   const reply = await callApi({ method, url: withPath(apiUrl, path) ?? apiUrl, body, budgetMs: CALL_MS });
   const failure = (detail: string): Refusal =>
     new Refusal(MIGRATE_ERRORS.requestFailed({ request: `${method} ${path}`, address, detail }));

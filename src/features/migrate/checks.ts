@@ -24,7 +24,8 @@ export function whyNotRunning(member: IdentifiedMember): string | undefined {
 
 /** How a running member differs from the record. A replica may be on an older timeline while it replays. */
 export function roleChange({ leader, timeline, systemId }: Migration, member: IdentifiedMember): string | undefined {
-  const [{ name, status }, role] = [member, roleOf(member)];
+  const { name, status } = member;
+  const role = roleOf(member);
   if (role === undefined) return undefined;
   if (status?.systemId !== systemId) return `${name} has another system identifier`;
   if ((role === 'primary') !== (name === leader)) return `${name} is running as a ${role}`;

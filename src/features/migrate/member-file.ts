@@ -57,7 +57,8 @@ export function convertFile(written: string, file: string, hosts: string): strin
   const { map = {}, findings } = readYaml(written, file);
   refuseErrors(findings);
   const store = oldStoreOf(map);
-  const [text, settings] = [normalizedText(written), convertSettings(map, hosts)];
+  const text = normalizedText(written);
+  const settings = convertSettings(map, hosts);
   // Otherwise an agent that starts too early, or with the wrong etcd, would find no cluster there and elect a second leader.
   const kornak = { ...sectionOf(settings, 'kornak'), require_migration: true };
   for (const source of [text, indentContinuations(text)]) {

@@ -129,7 +129,8 @@ async function unpausedMembers(
 
 async function copiedKeys(access: MigrationAccess, apiUrl: string, { systemId }: Migration): Promise<readonly Op[]> {
   const { keys } = access;
-  const [config, history] = [await readConfig(access, apiUrl), await callPatroni(access, apiUrl, '/history')];
+  const config = await readConfig(access, apiUrl);
+  const history = await callPatroni(access, apiUrl, '/history');
   return [
     { kind: 'put', key: keys.initialize, value: systemId },
     { kind: 'put', key: keys.config, value: compactJson({ ...config, pause: true }) },

@@ -48,7 +48,8 @@ export function withoutLoggedSecrets(entry: string, known: readonly string[]): s
  * tries both orders, and stops where their results differ.
  */
 function hiddenByBoth(text: string, known: readonly string[], hide: (text: string) => string): string {
-  const [one, other] = [hide(withoutSecretText(text, known)), withoutSecretText(hide(text), known)];
+  const one = hide(withoutSecretText(text, known));
+  const other = withoutSecretText(hide(text), known);
   if (one === other) return one;
   let length = 0;
   while (one[length] === other[length]) length += 1;

@@ -14,7 +14,8 @@ function cachedDecoder<Value>(schema: z.ZodType<Value>): (stored: unknown) => Va
   };
 }
 
-const [decodeState, decodeHistory] = [cachedDecoder(STORED_STATE), cachedDecoder(HISTORY)];
+const decodeState = cachedDecoder(STORED_STATE);
+const decodeHistory = cachedDecoder(HISTORY);
 
 /** Reads only memory. */
 export function probeStatus(keys: Pick<FeatureKeys, 'get'>, nowMs = Date.now()): ProbeStatus {

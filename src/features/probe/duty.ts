@@ -50,7 +50,10 @@ export class Duty {
     if (this.prober !== undefined && this.#held?.lost.aborted === false) return this.#continue(this.prober, view);
     const holder = this.#context.keys.get('prober')?.value['member'];
     if (holder === undefined) return this.#apply(view);
-    if (holder !== this.#context.name) [this.prober, this.#offer] = [undefined, undefined];
+    if (holder !== this.#context.name) {
+      this.prober = undefined;
+      this.#offer = undefined;
+    }
     this.#vacantSinceMs = undefined;
     this.#probedUntilMs = Date.parse(this.#context.clock.wallAt());
   }
@@ -66,7 +69,8 @@ export class Duty {
   /** A new primary first sees the outage end. A replica that does not stream may be cut off, and must not speak for the clients. */
   #isUnsuited(prober: Prober, view: ClusterView): boolean {
     const { name } = this.#context;
-    const [replicas, primary] = [streamingReplicas(view), runningPrimary(view)];
+    const replicas = streamingReplicas(view);
+    const primary = runningPrimary(view);
     if (primary === undefined || replicas.includes(name)) return false;
     if (primary === name) return replicas.length > 0 && prober.blocked() === undefined;
     return prober.tracker.used.some(({ streak }) => streak?.isConfirmed);
@@ -74,7 +78,8 @@ export class Duty {
 
   /** Returns false if the same replicas have declined recently. */
   #startOffer(view: ClusterView): boolean {
-    const [replicas, atMs] = [streamingReplicas(view).join(), this.#context.clock.bootMs()];
+    const replicas = streamingReplicas(view).join();
+    const atMs = this.#context.clock.bootMs();
     const last = this.#offer?.replicas === replicas ? this.#offer : undefined;
     if (last !== undefined && atMs - last.atMs < backOffMs(last.count, OFFER_FIRST_MS, OFFER_MAX_MS)) return false;
     this.#offer = { replicas, atMs, count: (last?.count ?? 0) + 1 };
@@ -113,7 +118,8 @@ export class Duty {
   }
 
   async #password(): Promise<Prober['password'] | undefined> {
-    const [{ notBeforeMs, failures }, nowMs] = [this.#passwordRead, this.#context.clock.bootMs()];
+    const { notBeforeMs, failures } = this.#passwordRead;
+    const nowMs = this.#context.clock.bootMs();
     if (nowMs < notBeforeMs || this.#member.status()?.state !== 'running') return undefined;
     const delayMs = Math.min(PASSWORD_RETRY_MS * failures, PASSWORD_RETRY_MAX_MS);
     this.#passwordRead = { notBeforeMs: nowMs + delayMs, failures: failures + 1 };

@@ -33,7 +33,8 @@ export const probeFeature: Feature<'probe', State> = {
   start(context) {
     const { member } = context;
     if (member === undefined) throw new Refusal(PROBE_ERRORS.off({ member: context.name }));
-    const [duty, upkeep] = [new Duty(context, member), new Upkeep(context, member)];
+    const duty = new Duty(context, member);
+    const upkeep = new Upkeep(context, member);
     context.repeat(UPKEEP_MS, () => upkeep.review());
     context.repeat(DATABASES_MS, () => upkeep.reviewDatabases());
     context.repeat(DUTY_MS, () => duty.review());

@@ -9,11 +9,13 @@ export function probeMetrics(prober: Prober): readonly FeatureMetric[] {
   const { tracker, commits } = prober;
   const each = (valueOf: (entry: Readonly<Tracked>) => number | undefined): Samples =>
     tracker.used.flatMap((entry) => {
-      const [{ kind, host, address }, value] = [entry.endpoint, valueOf(entry)];
+      const { kind, host, address } = entry.endpoint;
+      const value = valueOf(entry);
       return value === undefined ? [] : [{ value, labels: { kind, host, address } }];
     });
   const isUp = each(({ last }) => last && Number(last.error === undefined));
-  const [attempts, successes] = [each((entry) => entry.attempts), each((entry) => entry.successes)];
+  const attempts = each((entry) => entry.attempts);
+  const successes = each((entry) => entry.successes);
   const latency = each(({ last }) => seconds(last?.latencyMs));
   const isAvailable = one(prober.observesWrites ? Number(prober.blocked() === undefined) : undefined);
   return [

@@ -78,7 +78,8 @@ export class Prober {
   /** Starts the attempts that are due. */
   tick(): void {
     const context = this.#context;
-    const [{ view }, nowMs] = [context.cluster(), context.clock.bootMs()];
+    const { view } = context.cluster();
+    const nowMs = context.clock.bootMs();
     if (view === undefined || this.#installed === undefined) return;
     this.#follow(view, nowMs);
     const sources = { settings: context.settings(), installed: this.#installed.endpoints, leader: this.#leader };
@@ -101,8 +102,10 @@ export class Prober {
   }
 
   #follow(view: ClusterView, nowMs: number): void {
-    const [before, leader] = [this.#leader, leaderIn(view) ?? this.#leader];
-    const [primary, replication] = [runningPrimary(view), replicationOf(view)];
+    const before = this.#leader;
+    const leader = leaderIn(view) ?? this.#leader;
+    const primary = runningPrimary(view);
+    const replication = replicationOf(view);
     if (before !== undefined && leader?.name !== before.name) {
       this.#pooled = undefined;
       this.tracker.leaderChanged(nowMs);
@@ -114,7 +117,9 @@ export class Prober {
       this.tracker.sweep();
     }
     if (replication !== this.#replication) this.tracker.hurry();
-    [this.#leader, this.#primary, this.#replication] = [leader, primary, replication];
+    this.#leader = leader;
+    this.#primary = primary;
+    this.#replication = replication;
   }
 
   async #attempt(endpoint: Endpoint, startedMs: number): Promise<void> {
@@ -164,7 +169,8 @@ export class Prober {
     if (isStandby(context.cluster().view)) this.#recorder.clearHistory();
     if (this.isLockedOut) this.#lockedOutAtMs = context.clock.bootMs();
     if (!this.observesWrites || this.#isRecovering) return;
-    const [nowMs, blocked] = [context.clock.bootMs(), this.blocked()];
+    const nowMs = context.clock.bootMs();
+    const blocked = this.blocked();
     this.#recorder.noteGap(nowMs - this.#notedAtMs);
     this.#notedAtMs = nowMs;
     this.#recorder.note(

@@ -52,7 +52,8 @@ export class Recorder {
 
   async save(state: State): Promise<void> {
     const { keys, clock } = this.#context;
-    const [history, atMs] = [this.#history, clock.bootMs()];
+    const history = this.#history;
+    const atMs = clock.bootMs();
     // The wording of one failure can change with every attempt.
     const summary = JSON.stringify(state, (key, value: unknown) => (key === 'message' ? undefined : value));
     if (summary !== this.#savedState.summary || atMs - this.#savedState.atMs >= REFRESH_MS) {

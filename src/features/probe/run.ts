@@ -22,7 +22,9 @@ export async function runProbe(
   member: LocalMember,
   settles: boolean,
 ): Promise<Result> {
-  const [{ clock, signal }, { view }, settings] = [context, context.cluster(), context.settings()];
+  const { clock, signal } = context;
+  const { view } = context.cluster();
+  const settings = context.settings();
   const installed = await readEndpoints(context.scope);
   const endpoints = endpointsOf({ settings, installed, leader: leaderIn(view), isStandbyCluster: isStandby(view) });
   const access = { password: await readPassword(member), timeoutMs: settings.timeoutMs, clock };

@@ -66,7 +66,8 @@ export class ProbeSession {
 
   async logIn(): Promise<Login> {
     const { kind, mustWrite, isForDiagnosis } = this.#endpoint;
-    const [startMs, deadline] = [this.#access.clock.bootMs(), this.#deadline()];
+    const startMs = this.#access.clock.bootMs();
+    const deadline = this.#deadline();
     try {
       const connection = await this.#connect(deadline);
       const [row = {}] = await connection.query(kind === 'pool' || isForDiagnosis ? POOL_READING : READING, deadline);
@@ -82,7 +83,8 @@ export class ProbeSession {
   /** If its wait for the standby is cancelled, PostgreSQL reports success with a warning. */
   async commit(): Promise<Commit> {
     const { clock, timeoutMs } = this.#access;
-    const [startMs, deadline] = [clock.bootMs(), this.#deadline()];
+    const startMs = clock.bootMs();
+    const deadline = this.#deadline();
     const warnings: AttemptError[] = [];
     try {
       const connection = await this.#connect(deadline);

@@ -26,7 +26,8 @@ export class Upkeep {
   async review(): Promise<void> {
     const context = this.#context;
     if (!context.settings().isEnabled || this.#member.status()?.isPrimary !== true) return;
-    const [term, atMs] = [context.cluster().view?.leader?.term, context.clock.bootMs()];
+    const term = context.cluster().view?.leader?.term;
+    const atMs = context.clock.bootMs();
     const checked = this.#checked;
     const isChecked = checked !== undefined && checked.term === term;
     if ((isChecked && (atMs - checked.atMs < RETRY_MS || !this.#isSuspect())) || !mayWrite(context)) return;

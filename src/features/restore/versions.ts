@@ -45,7 +45,8 @@ export async function assertVersion(
   backup: Pick<Catalog, 'systemId' | 'successorId' | 'majorVersion'>,
   { inspect }: Pick<RestoreRequest, 'inspect'>,
 ): Promise<void> {
-  const [ours, member] = [local.binaries.majorVersion, local.context.name];
+  const ours = local.binaries.majorVersion;
+  const member = local.context.name;
   const { systemId, majorVersion: theirs = ours } = backup;
   if (theirs === ours) return;
   // A rebuilt cluster has no record of its upgrades, but its stanza has.

@@ -68,7 +68,9 @@ export function currentNotice(keys: RoutingKeys): string | undefined {
 /** The newest request. */
 export function currentHold(keys: RoutingKeys): Hold | undefined {
   const value = newest(keys, 'holds/');
-  const [id, term, pauseMs] = [textField(value, 'id'), countField(value, 'term'), countField(value, 'pauseMs')];
+  const id = textField(value, 'id');
+  const term = countField(value, 'term');
+  const pauseMs = countField(value, 'pauseMs');
   if (id === undefined || term === undefined || pauseMs === undefined) return undefined;
   return { id, term, pauseMs, includesLogins: value['includesLogins'] === true };
 }
@@ -87,7 +89,8 @@ function withState(proxy: ProxyIdentity & ProxyReport, isOnline: boolean): Proxy
 
 function decodeProxy(value: JsonRecord): (ProxyIdentity & ProxyReport) | undefined {
   const { version, kind, readsFrom, reconnects, knownPrimary, preparedFor } = value;
-  const [router, address] = [textField(value, 'router'), textField(value, 'address')];
+  const router = textField(value, 'router');
+  const address = textField(value, 'address');
   if (version !== VERSION || (kind !== 'haproxy' && kind !== 'pgbouncer')) return undefined;
   if (router === undefined || address === undefined) return undefined;
   return {

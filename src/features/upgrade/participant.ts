@@ -104,7 +104,8 @@ export class Participant {
 
   /** A member that missed a change of the major version needs the cluster's programs in order to be cloned. */
   async followVersion(view: ClusterView): Promise<void> {
-    const [local, major] = [this.#local, lastRestore(view)?.major];
+    const local = this.#local;
+    const major = lastRestore(view)?.major;
     if (major === undefined) return;
     await this.exclusively(async () => {
       const file = await readUpgradeFile(local.dataDir);
@@ -175,7 +176,8 @@ export class Participant {
   }
 
   async #hold({ id, checkpoint }: StepOf<'hold'>): Promise<boolean> {
-    const [instance, journal] = [await this.#instance(), await this.#journalAt(id, 'prepared')];
+    const instance = await this.#instance();
+    const journal = await this.#journalAt(id, 'prepared');
     await stopOf(instance, id).awaitLocalStop();
     if (!isAtCheckpoint(await controlOf(instance, instance.dataDir), journal.from.system_id, checkpoint)) return false;
     await holdData(instance, journal);
@@ -209,7 +211,8 @@ export class Participant {
 
   async #finish(): Promise<boolean> {
     const local = this.#local;
-    const [journal, view] = [await readJournal(local), await readView(local)];
+    const journal = await readJournal(local);
+    const view = await readView(local);
     await unregister(local);
     if (journal === undefined) return false;
     const isUpgraded = view.initialize.value === journal.to.system_id;
@@ -240,7 +243,8 @@ export class Participant {
 
   async #fetch(name: string): Promise<Buffer> {
     const { context } = this.#local;
-    const [key, primary] = [this.#key, context.cluster().view?.restore?.value?.run?.member];
+    const key = this.#key;
+    const primary = context.cluster().view?.restore?.value?.run?.member;
     if (key === undefined)
       throw transferFailure(`the agent of ${context.name} was restarted, and no longer has the key`);
     if (primary === undefined) throw transferFailure('the upgrade has ended');
@@ -263,7 +267,8 @@ export async function openJournal(
     system_id: id,
   });
   const { walHome } = await outsideDirectories(old.dataDir);
-  const [from, to] = [versionOf(old, view.initialize.value ?? ''), versionOf(next, newSystemId)];
+  const from = versionOf(old, view.initialize.value ?? '');
+  const to = versionOf(next, newSystemId);
   const move = part.role === 'kept' ? undefined : await copyConfiguration(old, to.major);
   const journal: Journal = {
     ...part,

@@ -167,7 +167,8 @@ export class Upgrader {
   }
 
   async #endRequest(view: ClusterView): Promise<void> {
-    const [run, action] = [view.restore?.value?.run, this.#requestAction(view)];
+    const run = view.restore?.value?.run;
+    const action = this.#requestAction(view);
     if (run === undefined || action === undefined) return;
     await (action === 'abort'
       ? this.participant.abort(run.id, run.kind)

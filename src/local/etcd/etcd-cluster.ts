@@ -52,7 +52,8 @@ export class EtcdCluster {
       const { host = LOOPBACK_HOST, client } = address;
       const name = nameOf(index);
       const clientUrl = (ip: string): string => `${protocol}://${ip}:${client}`;
-      const [endpoint, controlEndpoint] = [clientUrl(host.address), clientUrl(host.controlAddress)];
+      const endpoint = clientUrl(host.address);
+      const controlEndpoint = clientUrl(host.controlAddress);
       const flags = {
         name,
         'data-dir': (index === 0 ? options.firstDataDir : undefined) ?? join(dir, name),

@@ -3,7 +3,9 @@ import { createServer, type ListenOptions, type Server } from 'node:net';
 import { LOOPBACK } from './host.ts';
 
 /** The blocks lie below the kernel's ephemeral port range, and below the demo's fixed ports, which are taken without this lock. */
-const [FIRST_PORT, BLOCKS, BLOCK_SIZE] = [11_000, 110, 100];
+const FIRST_PORT = 11_000;
+const BLOCKS = 110;
+const BLOCK_SIZE = 100;
 const TRIES_MAX = 1_000;
 const reserved: number[] = [];
 

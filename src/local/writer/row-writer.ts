@@ -101,7 +101,8 @@ export class RowWriter extends ClientLoop {
 
   protected async step(session: Session): Promise<void> {
     const { label = 'writer', intervalMs = 10 } = this.#options;
-    const [id, sentMs] = [this.ledger.nextId(), performance.now()];
+    const id = this.ledger.nextId();
+    const sentMs = performance.now();
     const member = await this.write(session, id);
     this.ledger.acknowledge({ id, member, by: label, sentMs, atMs: performance.now() });
     await sleep(Math.max(0, sentMs + intervalMs - performance.now()));

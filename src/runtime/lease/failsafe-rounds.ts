@@ -123,7 +123,8 @@ export class FailsafeRounds {
     const { name, scope, peers, clock } = this.options;
     const { connUrl, apiUrl, slots, grantMs } = call;
     const { outage, number } = this;
-    const [sentAtMs, lateMs] = [clock.bootMs(), Math.round(grantMs / 3)];
+    const sentAtMs = clock.bootMs();
+    const lateMs = Math.round(grantMs / 3);
     this.asked.set(member.name, member);
     const cancel = clock.after(lateMs, () => {
       if (outage === this.outage) this.noteMissing(member.name, number, `no answer within ${lateMs} ms`);

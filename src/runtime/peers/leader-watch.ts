@@ -216,7 +216,8 @@ class TermWatch {
   private untilNewsMs(sinceMs: number): number {
     const { lease, beat } = this;
     if (lease === undefined || beat === undefined) return Infinity;
-    const [nowMs, rearm] = [this.parts.clock.bootMs(), standingRearm(lease)];
+    const nowMs = this.parts.clock.bootMs();
+    const rearm = standingRearm(lease);
     if (!isUnrenewed(lease)) return nowMs - sinceMs < TURN_WITHIN_MS ? TURN_ASK_MS : Infinity;
     const leftMs =
       rearm === undefined ? untilOverdueMs(lease, beat.renewMs) : rearmOverdueMs(rearm, beat.renewMs) - nowMs;

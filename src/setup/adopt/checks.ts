@@ -303,7 +303,8 @@ function memberObstacles(
   const { config } = agent;
   const prefixOf = (map: JsonRecord, scope = ''): string =>
     keysFor(textAt(map, 'namespace') ?? '/service/', scope).prefix;
-  const [name, prefix] = [textAt(config, 'name'), prefixOf(config, textAt(config, 'scope'))];
+  const name = textAt(config, 'name');
+  const prefix = prefixOf(config, textAt(config, 'scope'));
   const hasTls = settingAt(config, 'restapi.certfile') !== undefined;
   return [
     ...common,

@@ -182,7 +182,8 @@ export async function readSections(
 export async function readRemoteFile(place: Place, path: string): Promise<string> {
   const text = await filesOn(place).read(path);
   if (text !== undefined) return text;
-  const [reason, remedy] = [`postgres cannot read ${path}`, 'make that file readable for postgres'];
+  const reason = `postgres cannot read ${path}`;
+  const remedy = 'make that file readable for postgres';
   throw new Refusal(ADOPT_ERRORS.unsupported({ host: hostLabel(place.host), reason, remedy }));
 }
 

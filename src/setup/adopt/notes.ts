@@ -23,7 +23,8 @@ import { KEPT } from '../plan/adopt-steps.ts';
 type Note = readonly [applies: boolean, text: string];
 
 export function changeNotes(adoption: Adoption, blueprint: Blueprint): readonly string[] {
-  const [{ server }, { spec }] = [adoption.origin, blueprint];
+  const { server } = adoption.origin;
+  const { spec } = blueprint;
   const notes = [...generalNotes(adoption, spec), ...replicationNotes(server, spec), ...accessNotes(server, spec)];
   return [
     ...notes.flatMap(([applies, text]) => (applies ? text : [])),

@@ -94,7 +94,8 @@ function holdersOf(
   fixed: FixedSettings,
   stored: AdoptionRecord | undefined,
 ): readonly ObservedHost[] {
-  const [path, systemId] = [fixed['postgresql.data_dir'], spec.adopt?.systemId];
+  const path = fixed['postgresql.data_dir'];
+  const systemId = spec.adopt?.systemId;
   const holders = nodes.filter(({ facts }) =>
     facts.dataDirs.some((dir) => dir.path === path && dir.systemId === systemId),
   );

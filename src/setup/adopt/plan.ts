@@ -209,7 +209,8 @@ class AdoptionPlanner {
     const replicas = sources.slice(1).flatMap((node) => this.#restartInPlace(node));
     if (method.kind === 'none' || method.kind === 'first') return replicas;
     if (method.kind !== 'switchover' || origin.server.isStandby) return [...replicas, ...this.#restartInPlace(origin)];
-    const [{ candidate }, reasons] = [method, restartReasons(origin, this.#blueprint.spec)];
+    const { candidate } = method;
+    const reasons = restartReasons(origin, this.#blueprint.spec);
     return [
       ...replicas,
       ...on(origin, { kind: 'waitSlots', candidate }, { kind: 'switchAndReturn', candidate, reasons }),
@@ -330,7 +331,8 @@ class AdoptionPlanner {
   }
 
   *#restartNotes(): Generator<string> {
-    const [{ name }, method] = [this.#adoption.origin, this.#restart];
+    const { name } = this.#adoption.origin;
+    const method = this.#restart;
     if (method.kind === 'switchover')
       yield `Clients that connect directly to ${name} cannot write until the second switchover has ended. For one restart instead, set adopt.restart to in-place.`;
     else if (method.kind !== 'none') yield `${name} restarts in place, because ${method.why}.`;

@@ -44,7 +44,8 @@ async function testRepository(request: Request, { deadline }: CallContext): Prom
   if (settings === undefined) throw new KornakError(BACKUP_ERRORS.notConfigured());
   const dir = await mkdtemp(join(tmpdir(), 'kornak-repository-'));
   try {
-    const [stanza, dataDir] = [stanzaOf(settings, cluster), join(dir, 'data')];
+    const stanza = stanzaOf(settings, cluster);
+    const dataDir = join(dir, 'data');
     const repository = await writeRepository({ settings, stanza, dir }, undefined, deadline);
     const args = ['--no-sync', '--no-locale', '--wal-segsize=1', '--pgdata', dataDir];
     const created = await runProgram({ program: join(binDir, 'initdb'), args, runAs: undefined, deadline });

@@ -151,7 +151,8 @@ function changesEtcd(step: Step): boolean {
 }
 
 export async function runHeld({ id, node, session, isBinding }: Held, work: Work): Promise<void> {
-  const [stopped, ended] = [new AbortController(), new AbortController()];
+  const stopped = new AbortController();
+  const ended = new AbortController();
   const lost = SETUP_ERRORS.connectionLost({
     host: hostLabel(node),
     step: 'hold the operation record',

@@ -37,7 +37,8 @@ export function recipientsOnlyIn(some: readonly Recipient[], others: readonly Re
 
 /** Says who gains and who loses access to the secrets. */
 export function* recipientLines(before: readonly Recipient[], after: readonly Recipient[]): Generator<string> {
-  const [added, removed] = [recipientsOnlyIn(after, before), recipientsOnlyIn(before, after)];
+  const added = recipientsOnlyIn(after, before);
+  const removed = recipientsOnlyIn(before, after);
   if (added.length > 0) yield `New recipients, who can read all secrets: ${added.join(', ')}.`;
   if (removed.length > 0)
     yield `Removed recipients: ${removed.join(', ')}. Their keys still open earlier commits, so run "kornakctl setup replace-secrets" next.`;

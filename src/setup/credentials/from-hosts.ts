@@ -70,7 +70,8 @@ export function namedSecrets(spec: ClusterSpec, hosts: readonly LeavingHost[]): 
       return name;
     });
   for (const key of ETCD_SECRETS) {
-    const [name, content] = [spec.existingEtcd?.[key], ownFile(facts, `${SECRETS_DIR}/etcd.${key}`)];
+    const name = spec.existingEtcd?.[key];
+    const content = ownFile(facts, `${SECRETS_DIR}/etcd.${key}`);
     if (name !== undefined && content !== undefined) found.set(name, content);
   }
   return found;

@@ -127,7 +127,8 @@ function* outdatedPasswords(comparison: Comparison): Generator<readonly [string,
 /** A directory that has had the hosts' value is up to date, so an earlier value in it was put back on purpose. */
 function* outdatedNamedSecrets(comparison: Comparison): Generator<readonly [string, string]> {
   const { stored } = comparison;
-  const [own, whole] = [historyIn(stored.get(HISTORY_FILE)), wholeHistory(comparison)];
+  const own = historyIn(stored.get(HISTORY_FILE));
+  const whole = wholeHistory(comparison);
   for (const { name, used } of changesOnHosts(comparison)) {
     const theirs = entryOf(used, name);
     // A value that no history has was written on the host by hand, which setup corrects.
@@ -152,7 +153,8 @@ function* changesOnHosts({
 /** Only the operator knows which of the two the applications have. */
 function* userPasswordMismatches({ spec, dir, stored, catalog }: Comparison): Generator<string> {
   for (const user of new Set(spec.users.map((each) => each.name))) {
-    const [name, verifier] = [userPasswordName(user), catalog?.verifiers?.[user]];
+    const name = userPasswordName(user);
+    const verifier = catalog?.verifiers?.[user];
     const passwords = [name, nextName(name)].map((each) => secretLine(stored, each)).filter((each) => each !== '');
     if (!stored.has(name) || saltOf(verifier) === undefined || passwords.some((each) => isVerifierOf(verifier, each)))
       continue;

@@ -71,7 +71,8 @@ export function revised(secrets: Secrets, removed: readonly string[] = []): Secr
 
 /** The directory with what is newer in the encrypted file, and a copy of what that replaces. Throws Refusal for a conflict. */
 export function mergeSecrets(local: Secrets, shared: Secrets, dir: string): Secrets {
-  const [ours, theirs] = [copiesIn(local), copiesIn(shared)];
+  const ours = copiesIn(local);
+  const theirs = copiesIn(shared);
   const newest = new Map(ours);
   const conflicts: string[] = [];
   for (const [name, copy] of theirs) {

@@ -25,7 +25,8 @@ interface Copies {
 
 /** Reads the directory and the encrypted file. Throws Refusal. */
 export async function readCopies(dir: string, team: Team): Promise<Copies> {
-  const [local, shared] = [await readSecrets(dir), await readEncrypted(encryptedFileOf(dir), team)];
+  const local = await readSecrets(dir);
+  const shared = await readEncrypted(encryptedFileOf(dir), team);
   const merged = mergeSecrets(local, shared, dir);
   const lastRecipients = FILE.parse(merged.get(RECIPIENTS_FILE))?.recipients ?? [];
   const record = FILE.text({ recipients: team.recipients });

@@ -47,7 +47,8 @@ async function planAndRun(file: string, options: DrillOptions, terminal: Termina
     const warnings = mayMovePrimary ? await switchoverWarnings(plan.survey.primary, context) : [];
     terminal.progress(undefined);
     const lines = [...planLines(plan), ...warnings.map((text) => `Warning: ${text}`)];
-    const [question, declined] = ["Type the cluster's name to start", DRILL_ERRORS.declined({ cluster })];
+    const question = "Type the cluster's name to start";
+    const declined = DRILL_ERRORS.declined({ cluster });
     if (!(await confirmPlan({ lines, question, answer: cluster, declined }, options, terminal)))
       return { cluster, operation: undefined, rows: [], alerts: [], problem: undefined };
     return runDrill(plan, context, terminal);

@@ -189,7 +189,8 @@ class Trial {
   async #row(after: Survey | undefined): Promise<Row> {
     const { fault, host, before } = this.#request;
     const { atMs: faultMs, wallMs } = this.#fault;
-    const [commits, endMs] = [[...this.#writer.commits], performance.now()];
+    const commits = [...this.#writer.commits];
+    const endMs = performance.now();
     this.#writer.stop();
     const [rows, events, moves] = await Promise.all([
       after && probeSql(after.primary, ROWS_SQL, this.#context),

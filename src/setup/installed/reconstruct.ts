@@ -93,11 +93,13 @@ export function reconstructFile(
 
 function evidenceOf(hosts: readonly ObservedHost[], live: JsonRecord = {}): Evidence | undefined {
   const node = hosts.find(({ facts }) => memberConfig(facts) !== undefined);
-  const [manifest, member] = [node?.facts.manifest, memberConfig(node?.facts)];
+  const manifest = node?.facts.manifest;
+  const member = memberConfig(node?.facts);
   if (node === undefined || manifest === undefined || member === undefined) return undefined;
   // Each apply rewrites bootstrap.dcs, but the running value is the one that the operator wants to keep.
   const stated = manifest.dynamicKeys.reduce<JsonRecord>((map, path) => {
-    const [running, applied] = [valueAt(live, path), valueAt(member, ['bootstrap', 'dcs', ...path])];
+    const running = valueAt(live, path);
+    const applied = valueAt(member, ['bootstrap', 'dcs', ...path]);
     return withValue(map, path, JSON.stringify(running ?? '***').includes('***') ? (applied ?? running) : running);
   }, {});
   const fileAt = (path: string): string => hosts.flatMap(({ facts }) => ownFile(facts, path) ?? [])[0] ?? '';
@@ -146,7 +148,8 @@ function adoptOf({ hosts, node, member, manifest }: Evidence): JsonRecord {
 }
 
 function postgresOf({ manifest: { fixed, cluster, hosts }, stated, member }: Evidence): JsonRecord {
-  const [version, dataDir] = [fixed['postgresql.version'], fixed['postgresql.data_dir']];
+  const version = fixed['postgresql.version'];
+  const dataDir = fixed['postgresql.data_dir'];
   const isImpliedOff = hostsWith('database', hosts).length === 1 && stated['synchronous_mode'] === false;
   const required = valueAt(stated, REQUIRE_STANDBY);
   const impliesArchiving = valueAt(member, ['kornak', 'backup']) !== undefined;

@@ -27,7 +27,8 @@ function recordOf(host: ObservedHost): Rebuild | undefined {
 /** Throws Refusal if one machine of a rehearsal would turn another cluster into one. */
 export function rebuildOn(hosts: readonly ObservedHost[]): Rebuild | undefined {
   const rehearses = (host: ObservedHost): boolean => recordOf(host)?.isRehearsal === true;
-  const [copy, other] = [hosts.find(rehearses), hosts.find((host) => !rehearses(host) && ownSystemId(host.facts))];
+  const copy = hosts.find(rehearses);
+  const other = hosts.find((host) => !rehearses(host) && ownSystemId(host.facts));
   if (copy && other)
     throw new Refusal(REBUILD_ERRORS.rehearsalHost({ host: hostLabel(copy), other: hostLabel(other) }));
   const records = hosts.flatMap((host) => recordOf(host) ?? []);

@@ -30,7 +30,8 @@ export function upstreamVersion(version: string): string {
 
 /** The version of the running PgBouncer, if its package is newer. */
 export function outdatedPgbouncer(facts: LeavingHost['facts']): string | undefined {
-  const [running, installed] = [facts?.runningPgbouncer, packageVersion(facts, 'pgbouncer')];
+  const running = facts?.runningPgbouncer;
+  const installed = packageVersion(facts, 'pgbouncer');
   if (running === undefined || installed === undefined) return undefined;
   return isAtLeast(running, upstreamVersion(installed)) ? undefined : running;
 }

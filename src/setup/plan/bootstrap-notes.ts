@@ -22,7 +22,8 @@ export function bootstrapNotes(stages: readonly Stage[], config: JsonRecord, run
 
 function unappliedPaths({ path: file, before, after }: FileChange, config: JsonRecord): readonly Path[] {
   if (file !== PATHS.member || before === undefined || after === undefined) return [];
-  const [old, wanted] = [initialSettings(before.content), initialSettings(after.content)];
+  const old = initialSettings(before.content);
+  const wanted = initialSettings(after.content);
   return [...leafPaths(wanted), ...leafPaths(old)].filter((path) =>
     [old, config].every((other) => !isDeepStrictEqual(valueAt(other, path), valueAt(wanted, path))),
   );

@@ -22,7 +22,8 @@ export function hostEntriesOf(step: Step): HostEntries {
   );
   const staying = is.filter((host) => was.some((each) => isSameHost(each, host)));
   const isMoving = (host: Host): boolean => staying.length > 0 && !staying.some((each) => isSameHost(each, host));
-  const [added, removed] = [is.filter(isMoving), was.filter(isMoving)];
+  const added = is.filter(isMoving);
+  const removed = was.filter(isMoving);
   const isOnlyEntries = ({ before, after }: FileChange): boolean =>
     before !== undefined &&
     before.owner === after?.owner &&

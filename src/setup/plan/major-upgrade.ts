@@ -34,7 +34,8 @@ export function hasMissedUpgrade({ facts }: ObservedHost, observation: Observati
 
 /** Only a version that the file states is a request. */
 export function versionChange(spec: ClusterSpec, observation: Observation): VersionChange | undefined {
-  const [from, to] = [runningVersion(observation), spec.postgres.version];
+  const from = runningVersion(observation);
+  const to = spec.postgres.version;
   return from === undefined || to === undefined || from === to ? undefined : { from, to };
 }
 
@@ -57,7 +58,8 @@ function obstacleTo(
       '--local cannot see the other hosts',
       `install postgresql-${to} on every node, run "kornakctl upgrade --to ${to}", and apply the file again`,
     ];
-  const [nodes, members] = [hostsWith('database', hosts), cluster?.members ?? []];
+  const nodes = hostsWith('database', hosts);
+  const members = cluster?.members ?? [];
   const removed = [...leaving, ...members.filter(({ name }) => !nodes.some((node) => node.name === name))][0];
   if (removed !== undefined)
     return [`the file also removes ${removed.name}`, `${setBack}, and apply that change first`];

@@ -163,7 +163,8 @@ class Planner {
   /** It comes before any file changes, so that the hosts are as they were if it is refused or rolled back. */
   #upgrade(): void {
     const { observation, base } = this.#input;
-    const [change, [node]] = [versionChange(base.spec, observation), this.#staying('database')];
+    const change = versionChange(base.spec, observation);
+    const [node] = this.#staying('database');
     if (change === undefined || node === undefined) return;
     const installs = this.#staying('database').flatMap((model) =>
       extensionActions({ ...model.host, facts: model.facts }, change.to, base.versions?.get(model.host.name)).map(

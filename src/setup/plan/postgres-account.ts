@@ -42,10 +42,12 @@ export function accountActions(
 /** A share may map all users to one, so write access is enough. A node that has data is not refused, since that would block repairs. */
 export function* accountProblems(host: ObservedHost, spec: ClusterSpec, observation: Observation): Generator<Problem> {
   const { accounts } = host.facts;
-  const [path, { uid }] = [repositoryPaths(spec)[0], clusterIds(observation)];
+  const path = repositoryPaths(spec)[0];
+  const { uid } = clusterIds(observation);
   const isNewNode = host.roles.includes('database') && ownSystemId(host.facts) === undefined;
   if (!isNewNode || path === undefined || uid === undefined || accounts?.canWriteRepository !== false) return;
-  const [own, holder] = [postgresId(accounts.users), accounts.users.get(uid)];
+  const own = postgresId(accounts.users);
+  const holder = accounts.users.get(uid);
   if (own === uid || (own ?? holder) === undefined) return;
   const reason = holder === undefined ? `it has ${own} here` : `that ID belongs to ${holder} here`;
   yield SETUP_ERRORS.otherUserId({ host: hostLabel(host), path, uid, reason });

@@ -36,7 +36,8 @@ function* settingChanges(settings: Readonly<Record<string, string>>, stored: rea
   for (const name of current.keys())
     if (!wanted.has(name) && name !== 'role') yield { clause: `RESET ${identifier(name)}`, shown: `reset ${name}` };
   for (const [name, value] of wanted) {
-    const [items, before] = [itemsOf(name, value), current.get(name)];
+    const items = itemsOf(name, value);
+    const before = current.get(name);
     if (before !== undefined && isDeepStrictEqual(items, itemsOf(name, before))) continue;
     const isSecret = isSecretPath([name]) || /secret|token|key$/.test(name);
     yield {

@@ -54,7 +54,8 @@ export function planSummary({ stages, isComplete }: Plan, input: SummaryInput): 
 
 function changeLines(steps: readonly Step[], { spec, applied, observation }: SummaryInput): readonly string[] {
   const previous = typeof applied === 'object' ? specDuring(applied.spec, spec.rebuild) : spec;
-  const [before, after] = [itemsOf(previous), itemsOf(spec)];
+  const before = itemsOf(previous);
+  const after = itemsOf(spec);
   const changed = after.filter(({ name, value }) =>
     before.some((old) => old.name === name && JSON.stringify(old.value) !== JSON.stringify(value)),
   );

@@ -36,7 +36,8 @@ export const REBUILD_EXECUTORS: Executors<RebuildAction> = {
       return;
     }
     const { config, notes } = restoredConfig(old, { spec, hardware, fixed });
-    const [before, after] = [parametersIn((await stateOn(runner)).config), parametersIn(config)];
+    const before = parametersIn((await stateOn(runner)).config);
+    const after = parametersIn(config);
     for (const note of notes) warn(note);
     // The data is restored and served, so a value that these machines refuse must not keep the rebuild from ending.
     await editConfig(runner, config).catch((error: unknown) => {

@@ -72,7 +72,8 @@ export async function checkOriginalIsGone(
   secrets: Secrets,
   observer: Observer,
 ): Promise<readonly string[]> {
-  const [file, cluster] = [savedIn(source)?.file ?? {}, observer.spec.name];
+  const file = savedIn(source)?.file ?? {};
+  const cluster = observer.spec.name;
   const found = file['cluster'];
   if (typeof found === 'string' && found !== cluster)
     throw new Refusal(
@@ -95,7 +96,8 @@ export async function checkOriginalIsGone(
 }
 
 async function checkIsGone(old: Host, postgresPort: number, observer: Observer): Promise<void> {
-  const [{ spec, shellFor }, host] = [observer, hostLabel(old)];
+  const { spec, shellFor } = observer;
+  const host = hostLabel(old);
   const witness = restoringNode(spec.hosts);
   const connect = [postgresPort, PORTS.api].map(
     (port) => `timeout 5 bash -c ': </dev/tcp/${old.address}/${port}' && echo ${port} &`,

@@ -113,7 +113,8 @@ export async function describeSource({ cluster, backup, time, repoTime }: Source
       throw new Refusal({ ...error.problem, hint: `${error.problem.hint}; ${OR_REMOVE}` });
     },
   );
-  const [found, problems] = [results.filter((each) => 'catalog' in each), results.filter((each) => 'code' in each)];
+  const found = results.filter((each) => 'catalog' in each);
+  const problems = results.filter((each) => 'code' in each);
   if (found[0] === undefined) throw new Refusal(problems[0] ?? REBUILD_ERRORS.noRepository());
   const ids = [...new Set(found.map(({ catalog }) => catalog.systemId))];
   if (ids.length > 1) {
@@ -165,7 +166,8 @@ async function read(
   target: Target,
   repoTime: string | undefined,
 ): Promise<Reading | Problem> {
-  const [dir, deadline] = [await mkdtemp(join(tmpdir(), 'kornak-rebuild-')), deadlineIn(PROCESS_CLOCK, READ_MS)];
+  const dir = await mkdtemp(join(tmpdir(), 'kornak-rebuild-'));
+  const deadline = deadlineIn(PROCESS_CLOCK, READ_MS);
   try {
     const configured = await writeRepository(
       { settings, stanza: stanzaOf(settings, cluster), dir },

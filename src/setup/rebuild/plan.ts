@@ -31,7 +31,9 @@ export function hasAgent({ facts }: Pick<ObservedHost, 'facts'>): boolean {
 
 /** `source` is undefined once a node has the data. An ordinary plan follows this one. */
 export function planRebuild({ observation, base, packageFile }: PlanInput, source: Source | undefined): Plan {
-  const [{ hosts }, { spec, hardware }, blueprint] = [observation, base, finalBlueprint(base)];
+  const { hosts } = observation;
+  const { spec, hardware } = base;
+  const blueprint = finalBlueprint(base);
   const models = hosts.map((host) => new HostModel(host, host.facts));
   const onNode = (action: Action): readonly Step[] =>
     models.filter(({ host }) => isSameHost(host, restoringNode(hosts))).map((model) => model.step(action));

@@ -199,7 +199,8 @@ async function withSavedFile(
   run: Run,
 ): Promise<{ readonly spec: ClusterSpec; readonly notes: readonly string[] }> {
   const { spec, options, secrets } = run;
-  const [saved, copy] = [savedIn(source), `${options.file}.from-backup`];
+  const saved = savedIn(source);
+  const copy = `${options.file}.from-backup`;
   const { file, added, leftOut } = completeFile(mapOf(spec), source, secrets);
   const isCompleted = added.length > 0 && spec.text?.startsWith(COMPLETED) !== true;
   const omitted = isCompleted ? leftOut : [...added, ...leftOut];
@@ -221,7 +222,8 @@ function mapOf({ text = '' }: ClusterSpec): JsonRecord {
 
 /** The operator's own version is kept beside it. */
 async function rewriteFile(map: JsonRecord, { file, dryRun }: RebuildOptions): Promise<ClusterSpec> {
-  const [text, kept] = [`${COMPLETED}\n${yamlLines(map)}\n`, `${file}.orig`];
+  const text = `${COMPLETED}\n${yamlLines(map)}\n`;
+  const kept = `${file}.orig`;
   const spec = decodeClusterText(text, file);
   if (dryRun !== true)
     await accessing(file, async () => {

@@ -75,14 +75,16 @@ export function describesCopy(file: JsonRecord): boolean {
 /** A setting that cannot be taken over is left out, so that it does not hold up the restore. */
 export function completeFile(given: JsonRecord, source: Source, secrets: Secrets): Completed {
   const old = savedIn(source)?.file ?? {};
-  const [added, leftOut]: [string[], string[]] = [[], []];
+  const added: string[] = [];
+  const leftOut: string[] = [];
   let file = given;
   for (const [path, value] of [
     ...sectionsOf(withoutPaths(old, describesCopy(given) ? NOT_FOR_COPIES : [])),
     ...source.repositories.flatMap((each) => policiesOf(each, 'file')),
   ]) {
     if (value === undefined || valueAt(file, path) !== undefined) continue;
-    const [key, next] = [path.join('.'), withValue(file, path, value)];
+    const key = path.join('.');
+    const next = withValue(file, path, value);
     const reason = whyNotUsable(key, value, secrets) ?? (isValid(next) ? undefined : 'it does not fit the new hosts');
     if (reason === undefined) {
       file = next;
@@ -112,7 +114,8 @@ function sectionOf({ isSecond }: { readonly isSecond: boolean }): Path {
 
 /** They follow their repository, because the former second one may now be the first. */
 function policiesOf(repository: Repository, document: 'file' | 'config'): readonly Candidate[] {
-  const [{ saved }, top] = [repository, document === 'config' ? ['kornak'] : []];
+  const { saved } = repository;
+  const top = document === 'config' ? ['kornak'] : [];
   const old = saved === undefined ? {} : mapAt(saved[document], [...top, ...sectionOf(saved)]);
   return PER_REPOSITORY.map((key) => [[...top, ...sectionOf(repository), key], old[key]]);
 }
@@ -134,7 +137,8 @@ export function configFor(source: Source, base: Pick<Blueprint, 'spec' | 'hardwa
 export function checkRetention(source: Source, base: Pick<Blueprint, 'spec' | 'hardware'>): void {
   const { config } = configFor(source, base);
   for (const { location: repository, fullBackupsMs, saved, isSecond } of source.repositories) {
-    const [count, key] = [fullBackupsMs.length, [...sectionOf({ isSecond }), 'retention'].join('.')];
+    const count = fullBackupsMs.length;
+    const key = [...sectionOf({ isSecond }), 'retention'].join('.');
     const kept = keptBy({ file: { backup: base.spec.backup }, config, isSecond }, fullBackupsMs);
     if (kept < (saved === undefined ? count : keptBy(saved, fullBackupsMs)))
       throw new Refusal(REBUILD_ERRORS.shorterRetention({ repository, kept, count, key }));

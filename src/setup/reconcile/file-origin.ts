@@ -62,7 +62,8 @@ function warningOrRefusal(
   { text = '', hosts: [first] }: ClusterSpec,
   { file, dryRun, allowOlderFile }: OriginOptions,
 ): string {
-  const [applied, settings] = [appliedText(last), listed(changedSettings(last.text, text))];
+  const applied = appliedText(last);
+  const settings = listed(changedSettings(last.text, text));
   if (staleness === 'reverts') return `This goes back to an earlier file. It replaces the one ${applied}.`;
   if (staleness === 'unknown')
     return `Setup cannot tell whether ${file} builds on the file ${applied}. Check that the plan undoes nothing: they differ in ${settings}.`;

@@ -5,7 +5,8 @@ import { GENERATED, type ManagedFile, publicFile } from './managed-file.ts';
 import { AFTER_NETWORK, cpuPriority, dropIn, KEEP_RUNNING, sandbox, unitFile } from './unit-file.ts';
 
 export function etcdFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
-  const [{ name, address }, { spec, secrets, etcdHosts }] = [host, blueprint];
+  const { name, address } = host;
+  const { spec, secrets, etcdHosts } = blueprint;
   const tls = (prefix: string) => ({
     [`${prefix}CERT_FILE`]: `${ETCD_DIR}/server.crt`,
     [`${prefix}KEY_FILE`]: `${ETCD_DIR}/server.key`,
@@ -61,7 +62,8 @@ export function etcdFiles(host: Host, blueprint: Blueprint): readonly ManagedFil
 /** The mark is in the file that a member gets again whenever it joins. A node that has lost its database too may start over. */
 function dataCheck({ roles }: Host, { fixed }: Blueprint): ManagedFile {
   const mark = '"# This member has started."';
-  const [hasData, isMarked] = [`test -d ${PATHS.etcdData}/member/wal`, `grep -qxF ${mark} ${PATHS.etcdInitial}`];
+  const hasData = `test -d ${PATHS.etcdData}/member/wal`;
+  const isMarked = `grep -qxF ${mark} ${PATHS.etcdInitial}`;
   const isEmptyNode = roles.includes('database') ? [`! test -e "${fixed['postgresql.data_dir']}/PG_VERSION"`] : [];
   const message = 'this member has lost its data: run kornakctl setup apply, or setup recover if etcd has no quorum';
   return dropIn(UNITS.etcd, 'data', [

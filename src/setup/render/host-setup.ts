@@ -54,7 +54,8 @@ export function packagesOf({ roles }: Host, spec: ClusterSpec, version: number):
 }
 
 export function unitsOf(host: Host, blueprint: Blueprint): readonly Unit[] {
-  const [{ roles }, { spec }] = [host, blueprint];
+  const { roles } = host;
+  const { spec } = blueprint;
   return [
     ...(spec.firewall === undefined ? [] : [UNITS.firewall]),
     ...(roles.includes('etcd') ? [UNITS.etcd] : []),
@@ -68,7 +69,8 @@ export function unitsOf(host: Host, blueprint: Blueprint): readonly Unit[] {
 /** The manifest is the first file. Writing it first records the others as ours, even if setup is interrupted. */
 export function hostSetup(host: Host, blueprint: Blueprint): HostSetup {
   const { spec, fixed, secrets } = blueprint;
-  const [isNode, isProxy] = [host.roles.includes('database'), host.roles.includes('proxy')];
+  const isNode = host.roles.includes('database');
+  const isProxy = host.roles.includes('proxy');
   const authority: ManagedFile = {
     ...publicFile(PATHS.authority, secrets.get('ca.crt') ?? ''),
     shown: 'path',

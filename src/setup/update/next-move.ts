@@ -39,7 +39,8 @@ function plannedMove(reason: string | undefined, mustHandOver: boolean, health: 
  * libraries, so this does not wait for the rest of the cluster. It does wait for a leader, because an election may need this member.
  */
 export function repairOf(name: string, health: Health): Move | undefined {
-  const [leader, own] = [lockHolder(health), health.members.find((member) => member.name === name)];
+  const leader = lockHolder(health);
+  const own = health.members.find((member) => member.name === name);
   if (leader === undefined || whyNotReady(leader, health) !== undefined || own?.status?.state !== 'running')
     return undefined;
   if (configOf(health).paused || health.findings.some((finding) => stops(finding, 'attended'))) return undefined;

@@ -97,7 +97,8 @@ function reachable({ installed, available }: PackageState): readonly string[] {
 }
 
 function checkEtcdStep(installed: string, version: string): void {
-  const [from, to] = [upstreamVersion(installed), upstreamVersion(version)];
+  const from = upstreamVersion(installed);
+  const to = upstreamVersion(version);
   const [major = 0, minor = 0] = from.split('.').map(Number);
   const next = `${major}.${minor + 1}`;
   if (!isAtLeast(to, next)) return;
@@ -107,7 +108,8 @@ function checkEtcdStep(installed: string, version: string): void {
 
 /** The order of `dpkg --compare-versions`. */
 export function compareVersions(a: string, b: string): number {
-  const [left, right] = [partsOf(a), partsOf(b)];
+  const left = partsOf(a);
+  const right = partsOf(b);
   return left.map((part, index) => compareKeys(part, right[index] ?? [])).find((order) => order !== 0) ?? 0;
 }
 

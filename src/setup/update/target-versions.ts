@@ -13,7 +13,9 @@ interface ChosenVersions {
 }
 
 export function chooseVersions({ hosts, programs, files }: UpdateInput): ChosenVersions {
-  const [targets, versions, notes] = [new Map<string, string>(), new Array<string>(), new Array<string>()];
+  const targets = new Map<string, string>();
+  const versions = new Array<string>();
+  const notes = new Array<string>();
   for (const { name: program, packages } of programs) {
     // A program's packages depend on each other's versions.
     const holder = hosts.find(({ software }) => packages.some((name) => software.packages.get(name)?.isHeld));

@@ -134,7 +134,8 @@ export class NodeUpdate {
   }
 
   async #survey(fixed: FixedVersions['packages'] | undefined) {
-    const [context, seen] = [this.#context, await this.#observe()];
+    const context = this.#context;
+    const seen = await this.#observe();
     const major = context.fixed['postgresql.version'];
     if (seen.facts.files.has(PATHS.adoption) || (runningVersion({ hosts: [seen], leaving: [] }) ?? major) !== major)
       return waiting('an adoption or a major upgrade has yet to be finished with "kornakctl setup apply"');

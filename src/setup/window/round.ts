@@ -147,10 +147,8 @@ function installedText(nodes: readonly (Packages & { readonly name: string })[])
     packages: packages.filter((each) => !common.includes(each)),
     packageCount: packageCount - common.length,
   }));
-  const [uneven, unnamed] = [
-    rests.filter(({ packages }) => packages.length > 0),
-    Math.min(...rests.map(({ packages, packageCount }) => packageCount - packages.length)),
-  ];
+  const uneven = rests.filter(({ packages }) => packages.length > 0);
+  const unnamed = Math.min(...rests.map(({ packages, packageCount }) => packageCount - packages.length));
   const shared = packagesText({ packages: common, packageCount: common.length + unnamed });
   return [
     ...(common.length > 0 || uneven.length === 0 ? [shared] : []),

@@ -80,7 +80,8 @@ export async function runWindow(node: WindowNode): Promise<boolean> {
   for (let workedMs = node.nowMs(); ; await node.sleep(POLL_MS)) {
     const settings = await node.settings();
     if (settings === undefined) return true;
-    const [stored, round] = [await node.load(), openWindow(settings, node.nowMs())];
+    const stored = await node.load();
+    const round = openWindow(settings, node.nowMs());
     const state = enterRound(stored, round, node.release);
     if (state === undefined || state.isClosed) return true;
     if (state !== stored) await node.save(state);
@@ -136,7 +137,9 @@ class Cycle {
   /** Reads the round, and publishes the node's report if etcd has another. */
   async #exchange(): Promise<Situation> {
     const node = this.#node;
-    const [view, nowMs, { name }] = [await node.read(), node.nowMs(), node];
+    const view = await node.read();
+    const nowMs = node.nowMs();
+    const { name } = node;
     const updating = updatingNode(view.operations, nowMs);
     const waitMs = node.measure(updating === name ? undefined : updating);
     if (waitMs !== undefined && waitMs > (this.#state.report.waitMs ?? -1)) await this.#save({ waitMs });
@@ -177,7 +180,8 @@ class Cycle {
   }
 
   async #begin(situation: Situation): Promise<void> {
-    const [node, fixed] = [this.#node, this.#fixedIn(situation)];
+    const node = this.#node;
+    const fixed = this.#fixedIn(situation);
     const prepared = await node.prepare(fixed, false);
     if ('state' in prepared) {
       const { state, reason, wouldLose, versions } = prepared;

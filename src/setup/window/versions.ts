@@ -14,10 +14,12 @@ export function followPhased(
   programs: readonly Program[],
   fixed: FixedVersions['packages'] = {},
 ): Machine {
-  const [packages, upgrades] = [new Map(machine.packages), new Map(machine.upgrades)];
+  const packages = new Map(machine.packages);
+  const upgrades = new Map(machine.upgrades);
   for (const program of programs.filter((each) => !each.packages.some((name) => packages.get(name)?.isHeld)))
     for (const name of program.packages) {
-      const [state, wanted = ''] = [packages.get(name), fixed[name]];
+      const state = packages.get(name);
+      const wanted = fixed[name] ?? '';
       if (state?.phased?.includes(wanted) !== true || compareVersions(wanted, state.installed) <= 0) continue;
       packages.set(name, withPhased(state, [wanted]));
       upgrades.set(name, wanted);
@@ -54,7 +56,8 @@ export function missingVersion(
   const sourceOf = (version: string): string => version.replace(/\+b\d+$/, '');
   const free = programs.filter((program) => !program.packages.some((name) => packages.get(name)?.isHeld));
   for (const name of free.flatMap((program) => program.packages)) {
-    const [wanted, reached] = [fixed[name], upgrades.get(name) ?? packages.get(name)?.installed];
+    const wanted = fixed[name];
+    const reached = upgrades.get(name) ?? packages.get(name)?.installed;
     if (wanted !== undefined && reached !== undefined && compareVersions(reached, sourceOf(wanted)) < 0)
       return `cannot install ${name} ${wanted}, which the first node has: ${whyUnavailable(name, wanted, offered)}`;
   }

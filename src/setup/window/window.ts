@@ -30,7 +30,9 @@ export async function maintenanceWindow({ resume, run }: WindowFlags, terminal: 
 
 async function showWindow(terminal: Terminal): Promise<void> {
   const { settings, host } = await readContext(terminal);
-  const [now, state, { hosts, timeZone }] = [terminal.now(), await readWindowState(), settings];
+  const now = terminal.now();
+  const state = await readWindowState();
+  const { hosts, timeZone } = settings;
   const timeText = (time: Date): string => `${time.toLocaleString('sv', { timeZone }).slice(0, 16)} ${timeZone}`;
   terminal.out(`Next window: ${timeText(nextRun(settings, now) ?? now)}`);
   if (state === undefined) return;
@@ -58,7 +60,8 @@ function* closingLines(summary: string | undefined, turn: ReturnType<typeof unfi
 /** The service does the work, so that it outlasts the operator's session. */
 async function resumeTurn(terminal: Terminal): Promise<void> {
   const { name } = (await readContext(terminal)).host;
-  const [turn, state] = [unfinishedTurn((await readRound()).operations), await readWindowState()];
+  const turn = unfinishedTurn((await readRound()).operations);
+  const state = await readWindowState();
   const refusal = (reason: string): Refusal => new Refusal(WINDOW_ERRORS.cannotResume({ host: name, reason }));
   if (turn === undefined) throw refusal('no update has stopped');
   if (turn.detail !== name) throw refusal(`the turn belongs to ${turn.detail}, and only that node can resume it`);

@@ -22,7 +22,8 @@ export const COMMITS: readonly Sequence[] = [
     isShort: true,
     async run(db) {
       const ada = await primary(db, 'ada', 'bob');
-      const [canceled, other] = [await ada.commit(), await ada.commit()];
+      const canceled = await ada.commit();
+      const other = await ada.commit();
       await waits(db, canceled);
       await canceled.cancel();
       expect(await ada.has(await succeeds(db, canceled))).toBe(true);

@@ -127,7 +127,8 @@ export const RECEIVERS: readonly Sequence[] = [
     title: 'a standby that is ahead of another standby streams from it, and continues when that catches up',
     async run(db) {
       const ada = await primary(db, 'ada');
-      const [bob, cyd] = [await standby(db, 'bob', 'ada'), await standby(db, 'cyd', 'ada')];
+      const bob = await standby(db, 'bob', 'ada');
+      const cyd = await standby(db, 'cyd', 'ada');
       await replays(db, cyd, await ada.commit());
       await disconnect(db, cyd);
       await replays(db, bob, await ada.commit());
@@ -143,7 +144,8 @@ export const RECEIVERS: readonly Sequence[] = [
     title: 'a standby on a later timeline confirms nothing to the former primary',
     async run(db) {
       const ada = await primary(db, 'ada', 'cyd');
-      const [bob, cyd] = [await standby(db, 'bob', 'ada'), await standby(db, 'cyd', 'bob')];
+      const bob = await standby(db, 'bob', 'ada');
+      const cyd = await standby(db, 'cyd', 'bob');
       await disconnect(db, bob);
       await bob.promote();
       await bob.write(WITHIN_SEGMENT);

@@ -27,7 +27,8 @@ shareCluster({ members: ['a', 'b'], dcs: { synchronous_mode: true, kornak: LONG_
 afterAll(() => etcd?.stop());
 
 test('rotating every password and certificate under load fails no transaction and causes no failover', async () => {
-  const [leader, a] = [await cluster.primary(), cluster.member('a')];
+  const leader = await cluster.primary();
+  const a = cluster.member('a');
   const { user, password } = APPLICATION;
   expect(await cluster.ctl('database', 'create', user, '--force')).toMatchObject({ code: 0 });
   const create = ['user', 'create', user, `--database=${user}`, '--access=owner', '--password-stdin', '--force'];

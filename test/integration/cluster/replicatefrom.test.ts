@@ -5,7 +5,9 @@ import { upstreamOf } from '../../support/slots-of.ts';
 
 test('a member tagged replicatefrom streams from that replica', async () => {
   const cluster = await ownCluster({ dcs: { loop_wait: 2, kornak: LONG_LEASE } });
-  const [leader, upstream, downstream] = [cluster.member('a'), cluster.member('b'), cluster.member('c')];
+  const leader = cluster.member('a');
+  const upstream = cluster.member('b');
+  const downstream = cluster.member('c');
   await downstream.edit({ tags: { replicatefrom: upstream.name } });
   leader.start();
   await cluster.primary();

@@ -9,7 +9,8 @@ test('cloning, streaming, failover and pg_rewind work with client certificates a
   const files = makeCertificates();
   const cluster = await prepareCluster({ members: ['a', 'b'], dcs: { synchronous_mode: true } });
   onTestFinished(() => cluster.stop().finally(() => files.remove()));
-  const [locked, passphrase] = [`${files.clientKey}.locked`, 'open-sesame'];
+  const locked = `${files.clientKey}.locked`;
+  const passphrase = 'open-sesame';
   execFileSync('openssl', [
     'pkey',
     '-in',

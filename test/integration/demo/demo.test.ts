@@ -38,7 +38,8 @@ test('the leader dies, the cluster recovers, the dashboard shows it, and the old
   const demo = new DemoRig();
   const running = demo.start('--script', FAILOVER.replace('wait 1;', 'wait 3;'));
   const leaders = await leadersInDashboard(() => running.text());
-  const [code, text] = [await running.ended, running.text()];
+  const code = await running.ended;
+  const text = running.text();
   expect(leaders.size, text).toBe(2);
   expect(lastLine(text), text).toMatch(RECOVERED);
   expect(code).toBe(0);

@@ -8,7 +8,8 @@ test.skipIf(loopDisksRefused() !== undefined)(
   async () => {
     const dcs = { synchronous_mode: true, kornak: { health_timeout: 5, leader_ttl: 10 } };
     const cluster = await ownCluster({ members: ['a', 'b'], dcs });
-    const [leader, standby] = [cluster.member('a'), cluster.member('b')];
+    const leader = cluster.member('a');
+    const standby = cluster.member('b');
     const disk = new LoopDisk(join(cluster.dir, 'a.img'), leader.dataDir, 'postgres');
     onTestFinished(async () => {
       await leader.killNode();

@@ -121,7 +121,8 @@ test('the next agent ends a hung host that its predecessor left behind', async (
 });
 
 test('a task can be cancelled, and is reported as interrupted after the host dies', async () => {
-  const [cancelled, lost] = [await ask('/task'), await ask('/task')];
+  const cancelled = await ask('/task');
+  const lost = await ask('/task');
   await ask(`/tasks/${String(cancelled.body['id'])}`, 'monitor', 'DELETE');
   await until(
     'it is cancelled',

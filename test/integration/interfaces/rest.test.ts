@@ -9,7 +9,9 @@ import type { TestCluster, TestMember } from '../../support/kornak-cluster.ts';
 import { exchanged, requestText } from '../../support/random-requests.ts';
 import { AUTHENTICATED, shareRestMember, statusOf } from './rest-rig.ts';
 
-const [JSON_TYPE, TEXT, PAGE] = ['application/json', 'text/html', 'text/html;charset=utf-8'];
+const JSON_TYPE = 'application/json';
+const TEXT = 'text/html';
+const PAGE = 'text/html;charset=utf-8';
 const GUARDED = CONTRACT.filter(({ isUnsafe }) => isUnsafe);
 
 let cluster: TestCluster;

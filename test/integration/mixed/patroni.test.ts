@@ -12,7 +12,8 @@ test.skipIf(patroniMissing() !== undefined)(
       dcs: { loop_wait: 1, kornak: LONG_LEASE },
       command: (name) => (name === 'patroni' ? patroniCommand : undefined),
     });
-    const [patroni, kornak] = [cluster.member('patroni'), cluster.member('kornak')];
+    const patroni = cluster.member('patroni');
+    const kornak = cluster.member('kornak');
     await fitForPatroni(patroni);
     patroni.start();
     await cluster.primary(60_000);

@@ -77,7 +77,8 @@ describe.skipIf(namespacesMissing())("a host's files", () => {
   });
 
   it('include the backup directories that are missing, which are not created', async () => {
-    const [first, second] = ['/var/lib/my share/backups', '/var/lib/second'];
+    const first = '/var/lib/my share/backups';
+    const second = '/var/lib/second';
     const spec = specOf(
       [1],
       `backup: {repository: {path: ${first}}, second: {repository: {path: ${second}}, encrypt: false}}`,

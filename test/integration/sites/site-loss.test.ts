@@ -8,7 +8,8 @@ test("the synchronous standby moves to another site, and takes over when the pri
     dcs: { loop_wait: 1, synchronous_mode: true, synchronous_cross_site: 'prefer_remote', kornak: { leader_ttl: 10 } },
     more: (name) => ({ site: name === 'c' ? 'west' : 'east' }),
   });
-  const [east, remote] = [[cluster.member('a'), cluster.member('b')], cluster.member('c')];
+  const east = [cluster.member('a'), cluster.member('b')];
+  const remote = cluster.member('c');
   for (const member of east) member.start();
   const primary = await cluster.streaming(1, START_MS_MAX);
   await cluster.synchronous();

@@ -16,7 +16,8 @@ test('the supervisor restarts a killed agent, which keeps the running primary', 
     await member.exited();
   });
   await answers(member, '/primary', 200);
-  const [killed, startedAt] = [await agentPid(), await startTime()];
+  const killed = await agentPid();
+  const startedAt = await startTime();
   expect(killed).toBeGreaterThan(1);
   process.kill(killed, 'SIGKILL');
   await until('a new agent runs', async () => ![0, killed].includes(await agentPid()));

@@ -38,7 +38,8 @@ test.skipIf(IS_MISSING)('the data and the answers survive an upgrade and the usu
     command: debianAgent(),
     dcs: { synchronous_mode: true, loop_wait: 2 },
   });
-  const [primary, replica] = [cluster.member('a'), cluster.member('b')];
+  const primary = cluster.member('a');
+  const replica = cluster.member('b');
   for (const member of cluster.members) await useDebianLayout(member, 15);
   await runChecked([...AS_POSTGRES, 'sh', '-c', CREATE, binDirOf(15) ?? '', primary.dataDir]);
   primary.start();

@@ -58,7 +58,9 @@ describe.skipIf(installedMissing())('on the installed cluster', () => {
       DELETE FROM orders WHERE id % 10 <> 0`);
     const size = async () => Number(await pooled("SELECT pg_relation_size('orders')"));
     const rights = () => pooled("SELECT relowner, relacl FROM pg_class WHERE relname = 'orders'");
-    const [sizeBefore, rightsBefore, done] = [await size(), await rights(), new AbortController()];
+    const sizeBefore = await size();
+    const rightsBefore = await rights();
+    const done = new AbortController();
     const write = async () => {
       let count = 0;
       for (; !done.signal.aborted; count++) await pooled('INSERT INTO orders DEFAULT VALUES');

@@ -28,7 +28,8 @@ describeVersions([13, 15, 18], 'a change of the owner on PostgreSQL %i', (versio
     // A login checks this setting just before "role", and needs pg_ts_config for that.
     await server.sql(`create role shop login in role shop_owner;
       alter role shop in database shop set default_text_search_config = german; alter role shop in database shop set role = shop_owner`);
-    const [earlier, blocker] = [await lab.session('shop'), await lab.session('postgres')];
+    const earlier = await lab.session('shop');
+    const blocker = await lab.session('postgres');
     const steps = await lab.plan(OWN);
     await blocker.query('begin; lock pg_ts_config');
     const login = lab.session('shop');
@@ -49,7 +50,8 @@ describeVersions([13, 15, 18], 'a change of the owner on PostgreSQL %i', (versio
     const lab = await start(version);
     for (const name of ['shop', 'deploy']) await lab.grantAsBefore(name);
     await lab.server.sql('create role visitor role shop_owner');
-    const [exchanged, other] = [await lab.session('shop'), await lab.session('deploy')];
+    const exchanged = await lab.session('shop');
+    const other = await lab.session('deploy');
     expect(await lab.apply(OWN)).toContain('the open sessions of shop end');
     await expect(exchanged.query('select pg_sleep(5)')).rejects.toThrow(/terminat|not queryable/);
     await other.query('set role visitor');

@@ -48,7 +48,9 @@ describeVersions([13, 15, 18], 'the owner on PostgreSQL %i', (version) => {
     });
     const login =
       "select row(rolpassword, rolcreatedb, rolconnlimit, rolvaliduntil) as value from pg_authid where rolname = 'shop'";
-    const [before, open, report] = [await server.sql(login), await lab.session('shop'), await lab.session('analyst')];
+    const before = await server.sql(login);
+    const open = await lab.session('shop');
+    const report = await lab.session('analyst');
     await report.query('begin; table orders');
     const changed = new AbortController();
     const logins = [1, 2, 3, 4].map(async () => {
@@ -83,10 +85,8 @@ describeVersions([13, 15, 18], 'the owner on PostgreSQL %i', (version) => {
     await lab.grantAsBefore('shop');
     await lab.server.sql("set password_encryption = md5; alter role shop password 'secret'");
     const password = "select rolpassword as value from pg_authid where rolname = 'shop'";
-    const [before, change] = [
-      await lab.server.sql(password),
-      { kind: 'set-owner', name: 'shop', database: 'shop' } as const,
-    ];
+    const before = await lab.server.sql(password);
+    const change = { kind: 'set-owner', name: 'shop', database: 'shop' } as const;
     const [first] = await lab.plan(change);
     expect(shownSteps(await lab.plan(change)).join()).not.toContain(before);
     await lab.server.sql(first?.statements.join('; ') ?? '');
@@ -134,10 +134,8 @@ describeVersions([13, 15, 18], 'the owner on PostgreSQL %i', (version) => {
     );
     await lab.createDatabase('queue');
     await lab.grant('shop', 'owner', 'queue');
-    const [change, report] = [
-      { kind: 'set-owner', name: 'shop', database: 'shop' } as const,
-      await lab.session('analyst'),
-    ];
+    const change = { kind: 'set-owner', name: 'shop', database: 'shop' } as const;
+    const report = await lab.session('analyst');
     expect(shownSteps(await lab.plan(change)).join('\n')).toMatch(
       /Warning: deploy inherits .* its rights in database queue/,
     );
@@ -164,7 +162,8 @@ describeVersions([13, 15, 18], 'the owner on PostgreSQL %i', (version) => {
     }
     await lab.grant('web', 'read-write', 'queue');
     await lab.grant('analyst', 'read-only', 'queue');
-    const [drop, report] = [{ kind: 'drop-user', name: 'shop' } as const, await lab.session('analyst')];
+    const drop = { kind: 'drop-user', name: 'shop' } as const;
+    const report = await lab.session('analyst');
     const stopDrop = async () => {
       await report.query('begin; table busy');
       await expect(lab.apply(drop)).rejects.toMatchObject({ problem: { code: 'KN0731' } });
@@ -192,7 +191,8 @@ describeVersions([13, 15, 18], 'the owner on PostgreSQL %i', (version) => {
     await lab.grant('deploy', 'owner');
     expect(await lab.grant('shop', 'read-only', 'books')).toContain('Warning: deploy gets this access too');
     await lab.as('shop', OBJECTS);
-    const [leaves, stays] = [await lab.session('shop'), await lab.session('deploy')];
+    const leaves = await lab.session('shop');
+    const stays = await lab.session('deploy');
     await stays.query('begin; lock table orders');
 
     await lab.apply({ kind: 'drop-user', name: 'shop' });

@@ -23,7 +23,8 @@ const PASSWORD = String.raw`па'ро"ль \ $1 😀`;
 
 describe.each([13, 15, 18])('PostgreSQL %i', (version) => {
   const bin = binDirOf(version) ?? '';
-  let [dir, port] = ['', 0];
+  let dir = '';
+  let port = 0;
   let server: Program | undefined;
 
   const sql: RunSql = ({ timeoutMs, database = 'postgres' }, work) => {

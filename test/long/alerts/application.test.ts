@@ -88,7 +88,8 @@ describe.skipIf(!HAS_PGBACKREST || missingProxies().length > 0)('a cluster with 
       parameters: { autovacuum: 'off', max_standby_streaming_delay: -1 },
       more: () => ({ kornak: { alerts } }),
     });
-    [primary, replica] = [cluster.member('a'), cluster.member('b')];
+    primary = cluster.member('a');
+    replica = cluster.member('b');
     await useSmallSegments(cluster);
     await bootstrapWithBackups(cluster);
     await cp(DEBIAN_BIN_DIR, join(replica.dir, 'programs'), { recursive: true });

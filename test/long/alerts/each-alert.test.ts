@@ -131,7 +131,8 @@ test('archiving_failing, which is retried while the receiver returns errors', as
 });
 
 test('certificate_expiring, for PostgreSQL and the dashboard', async () => {
-  const [cert, key] = [join(replica.dir, 'server.crt'), join(replica.dir, 'server.key')];
+  const cert = join(replica.dir, 'server.crt');
+  const key = join(replica.dir, 'server.key');
   const copy = join(replica.dir, 'dashboard.crt');
   const [port] = await freePorts(1);
   const issue = async (days: number): Promise<void> => {

@@ -28,7 +28,8 @@ function newClient(config: ClientConfig): Client {
 
 /** Each client repeats the statement until the test ends, and connects again after an error. */
 function repeat(count: number, config: ClientConfig, sql: string): void {
-  const [end, open] = [new AbortController(), new Set<Client>()];
+  const end = new AbortController();
+  const open = new Set<Client>();
   const work = async (client: Client): Promise<void> => {
     await client.connect();
     while (!end.signal.aborted) await client.query(sql);
@@ -85,7 +86,8 @@ describeVersions([13, 15, 19], 'PostgreSQL %i', (version) => {
   beforeAll(async () => {
     bench = new PostgresBench();
     const programs = { binDir: binDirOf(version) ?? '' };
-    [primary, standby] = [await bench.member('a', programs), await bench.member('b', programs)];
+    primary = await bench.member('a', programs);
+    standby = await bench.member('b', programs);
     ({ port } = primary.options);
     await primary.done({ kind: 'bootstrap', settings });
     await primary.done({ kind: 'startPrimary', settings });
@@ -141,10 +143,13 @@ describeVersions([13, 15, 19], 'PostgreSQL %i', (version) => {
 
 /** A pool of two connections. */
 async function startPool(waitTimeout: number) {
-  const [bench, rig, [port = 0]] = [new PostgresBench(), new DriverRig(), await freePorts(1)];
+  const bench = new PostgresBench();
+  const rig = new DriverRig();
+  const [port = 0] = await freePorts(1);
   onTestFinished(() => bench.close());
   const server = await bench.primary('a', settings);
-  const [file, users] = [join(rig.dir, 'pgbouncer.ini'), join(rig.dir, 'users')];
+  const file = join(rig.dir, 'pgbouncer.ini');
+  const users = join(rig.dir, 'users');
   writeFileSync(users, '"postgres" ""\n');
   const lines = [
     `[databases]\npostgres = host=127.0.0.1 port=${server.options.port} pool_size=2 pool_mode=transaction`,
@@ -176,7 +181,8 @@ describe.skipIf(NEEDS_PROXIES[0])('a pool', () => {
 
   it('that was left paused has one too', async () => {
     const { port, report } = await startPool(1);
-    const [first, admin] = [newClient({ port }), newClient({ port, database: 'pgbouncer' })];
+    const first = newClient({ port });
+    const admin = newClient({ port, database: 'pgbouncer' });
     await Promise.all([first.connect(), admin.connect()]);
     await admin.query('PAUSE');
     await Promise.all([first.end(), admin.end()]);

@@ -26,7 +26,8 @@ describeVersions([13, 15, 17, 19], 'a subscription on PostgreSQL %i', (version) 
     const pgHba = ['host all all 127.0.0.1/32 trust'];
     const settings = { ...SETTINGS, pgHba, parameters: { ...SETTINGS.parameters, ...more, ...logs } };
     const binDir = binDirOf(version) ?? '';
-    [publisher, subscriber] = [await bench.member('a', { binDir }), await bench.member('b', { binDir })];
+    publisher = await bench.member('a', { binDir });
+    subscriber = await bench.member('b', { binDir });
     for (const server of [publisher, subscriber]) {
       await server.done({ kind: 'bootstrap', settings });
       await server.done({ kind: 'startPrimary', settings });

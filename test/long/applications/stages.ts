@@ -91,7 +91,8 @@ export function testApplications(applications: readonly (Application | Server)[]
       const acknowledged = writer.acknowledged.map(({ id }) => id);
       expect.soft(missingRows(acknowledged, await storedIds(server)), service.name).toEqual([]);
       expect.soft(service.isRunning, `${service.name}: ${service.log}`).toBe(true);
-      const [gapMs, errors] = [Math.round(writer.longestGapMs(sinceMs)), writer.errorsSince(sinceMs).length];
+      const gapMs = Math.round(writer.longestGapMs(sinceMs));
+      const errors = writer.errorsSince(sinceMs).length;
       report.push(
         `${service.name}: ${acknowledged.length} acknowledged, ${errors} failed, longest gap ${gapMs} ms, ${service.restarts} restarts so far`,
       );

@@ -57,11 +57,9 @@ async function applyStep(program: string, s3: object, isRequired = true, reposit
 
 /** A server that archives into the bucket. `backUp` runs Kornak's backup of it. */
 async function serverWith(program: string, s3: object) {
-  const [dir, owner, settings] = [
-    scratchDirectory(),
-    findServerOwner(),
-    settingsFor(sourcesOf({ program, repository: { s3 } })),
-  ];
+  const dir = scratchDirectory();
+  const owner = findServerOwner();
+  const settings = settingsFor(sourcesOf({ program, repository: { s3 } }));
   const server = await LoneServer.start(15, undefined, { archive_command: `sh ${dir}/pgbackrest archive-push %p` });
   const local = { dataDir: server.dataDir, port: 5432, user: 'postgres', database: 'postgres' };
   const input = { settings, stanza: 'demo', dir, server: local };
@@ -110,7 +108,8 @@ describe.skipIf(!IS_READY).each(PROGRAMS)('with %s', { timeout: 180_000 }, (prog
     ['no writing', '{Get}', '*', expect.objectContaining({ code: 'KN0137' })],
   ])("apply's test with a key for %s", async (_, verbs, path, outcome) => {
     const { s3, request } = await startMinio('unused');
-    const [Effect, Resource] = ['Allow', 'arn:aws:s3:::backups'];
+    const Effect = 'Allow';
+    const Resource = 'arn:aws:s3:::backups';
     const Action = verbs.match(/\w+/g).map((verb) => `s3:${verb}Object`);
     const Statement = [
       { Effect, Action: 's3:ListBucket', Resource },

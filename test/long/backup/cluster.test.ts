@@ -27,7 +27,8 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
         dcs: { loop_wait: 1, kornak: LONG_LEASE },
         command: (name) => (name === 'patroni' ? patroniCommand : undefined),
       });
-      const [kornak, patroni] = [cluster.member('kornak'), cluster.member('patroni')];
+      const kornak = cluster.member('kornak');
+      const patroni = cluster.member('patroni');
       await bootstrapWithBackups(cluster);
       await fitForPatroni(patroni);
       kornak.start();

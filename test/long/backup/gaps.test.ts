@@ -23,7 +23,9 @@ test.skipIf(!HAS_PGBACKREST).each([
 ])('a replica keeps the WAL that the new primary lacks until it has supplied it through %s', async (_, restapi) => {
   const postgresql = { use_slots: false, parameters: { wal_keep_size: '16MB' } };
   const cluster = await ownCluster({ dcs: { kornak: LONG_LEASE, postgresql } });
-  const [a, b, c] = [cluster.member('a'), cluster.member('b'), cluster.member('c')];
+  const a = cluster.member('a');
+  const b = cluster.member('b');
+  const c = cluster.member('c');
   const gate = gatedPgBackRest(scratchDirectory(), 'archive-push', 'fails');
   gate.close();
   await useSmallSegments(cluster);

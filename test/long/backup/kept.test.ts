@@ -104,12 +104,10 @@ describe.skipIf(isSkipped).each(['pgbackrest', NEWEST_PGBACKREST])('with %s', { 
     const server = await LoneServer.start(14);
     const old = await backedUp(server, program, { full: 1, yearly: 7 });
     await twoPromotions(server);
-    const [full, diff, incr, after] = [
-      await old.backUp(),
-      await old.backUp('diff'),
-      await old.backUp('incr', 'ревизия'),
-      await old.backUp('incr'),
-    ];
+    const full = await old.backUp();
+    const diff = await old.backUp('diff');
+    const incr = await old.backUp('incr', 'ревизия');
+    const after = await old.backUp('incr');
     await twoPromotions(server);
     old.configure({ full: 1 });
     expect((await planBackup(old.operation, 'full')).expires).toEqual([after.label]);

@@ -31,7 +31,8 @@ const OWN_DIRECTORIES = ['archive/*', 'backup/*'];
 
 /** The key may read only pgBackRest's own directories, and by default list only those. */
 async function startNarrowBucket({ listsAll = false } = {}) {
-  const [Effect, Resource] = ['Allow', 'arn:aws:s3:::backups'];
+  const Effect = 'Allow';
+  const Resource = 'arn:aws:s3:::backups';
   const Statement = [
     {
       Effect,
@@ -69,7 +70,8 @@ function stanzaInfo(): string {
 
 async function locate(backup: object, time?: string) {
   const settings = settingsFor({ local: { kornak: { backup } }, shared: {} });
-  const [owner, deadline] = [findServerOwner(), deadlineIn(realClock, 60_000)];
+  const owner = findServerOwner();
+  const deadline = deadlineIn(realClock, 60_000);
   const input = { settings, stanza: 'demo', dir: scratchDirectory() };
   return locateInBucket(
     await writeRepository(input, owner && { ...owner, user: 'postgres' }, deadline),

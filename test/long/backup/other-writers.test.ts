@@ -56,7 +56,8 @@ describe.skipIf(!HAS_PGBACKREST)('a repository that others write to', { timeout:
     const { cluster, primary } = await start();
     await backupJson(primary, 'create');
     const [fork = ''] = await writeSegments(primary, 1);
-    const [dir, copy] = [scratchDirectory(), fork.replace('00000001', '00000002')];
+    const dir = scratchDirectory();
+    const copy = fork.replace('00000001', '00000002');
     const lsn = (await primary.sql('select pg_current_wal_lsn() - 1 as lsn'))[0]?.['lsn'];
     const script = `printf '1\\t%s\\tno recovery target specified\\n' "$1" > "$2"; cp "$3" "$4"`;
     const files = [`${dir}/00000002.history`, `${primary.dataDir}/pg_wal/${fork}`, `${dir}/${copy}`] as const;

@@ -24,7 +24,9 @@ const failureOf = (member: TestMember) => `${dirOf(member)}/restore-wal.failed`;
 
 async function start(dcs: object) {
   const cluster = await ownCluster({ dcs });
-  const [a, b, c] = [cluster.member('a'), cluster.member('b'), cluster.member('c')];
+  const a = cluster.member('a');
+  const b = cluster.member('b');
+  const c = cluster.member('c');
   const gate = gatedPgBackRest(scratchDirectory(), 'archive-get', 'waits');
   await useSmallSegments(cluster);
   await bootstrapWithBackups(cluster);

@@ -39,14 +39,16 @@ describe.each([
     async () => {
       const machines = { version, pgBackRest, disks: scratchDirectory() };
       const kornak = { ...LONG_LEASE, dump: { path: scratchDirectory(), schedule: 'off' } };
-      const [cluster, publisher] = [await shopCluster({ ...machines, dcs: { kornak } }), await startPublisher(version)];
+      const cluster = await shopCluster({ ...machines, dcs: { kornak } });
+      const publisher = await startPublisher(version);
       const [leader] = await startMembers(cluster);
       await createShop(leader, publisher);
       await backupsReady(leader);
       expect(await backupJson(leader, 'create')).toMatchObject({ ok: true, notes: [] });
       await addTablespace(leader, `${machines.disks}/fast`);
       await inShop(leader, 'update purchases set customer = 1 where id % 3 = 0');
-      const [before, target] = [await contentsOf(leader), await now(leader)];
+      const before = await contentsOf(leader);
+      const target = await now(leader);
 
       const sql = await drillQueries(leader);
       await leader.api('/config', { method: 'PATCH', body: { kornak: { backup: { drill: { sql } } } } });

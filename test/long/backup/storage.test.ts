@@ -26,7 +26,9 @@ import {
   startSshd,
 } from '../../support/storage-servers.ts';
 
-const [EMPTY, DENIED, WRONG_PASSPHRASE] = ['KN0124', 'KN0125', 'KN0122'];
+const EMPTY = 'KN0124';
+const DENIED = 'KN0125';
+const WRONG_PASSPHRASE = 'KN0122';
 const soon = () => deadlineIn(realClock, 120_000);
 
 describe.each(['pgbackrest', NEWEST_PGBACKREST])('with %s', (program) => {
@@ -50,7 +52,8 @@ describe.each(['pgbackrest', NEWEST_PGBACKREST])('with %s', (program) => {
 
   /** Restores a row that only the archived WAL has. */
   async function expectRoundTrip(storage: object): Promise<void> {
-    const [dir, sources] = [scratchDirectory(), sourcesOf(storage)];
+    const dir = scratchDirectory();
+    const sources = sourcesOf(storage);
     const server = await LoneServer.start(15, undefined, { archive_command: `sh ${dir}/pgbackrest archive-push %p` });
     const repository = await open(sources, {
       dir,

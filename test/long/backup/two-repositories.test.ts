@@ -30,7 +30,8 @@ async function start(repository: object) {
     retention: { full: 1 },
   };
   for (const member of cluster.members) await member.edit({ kornak: { backup: { second } } });
-  const [leader, replica] = [cluster.member('a'), cluster.member('b')];
+  const leader = cluster.member('a');
+  const replica = cluster.member('b');
   leader.start();
   await cluster.primary(START_MS_MAX);
   replica.start();

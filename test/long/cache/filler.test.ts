@@ -19,7 +19,8 @@ async function startPair(delayMs: number) {
   await primary.sql('create database kornak_probe');
   const link = await TcpProxy.to(primary.options.port, { delayMs });
   onTestFinished(() => link.close());
-  const [standby, from] = [await bench.member('b'), primary.asTarget('b')];
+  const standby = await bench.member('b');
+  const from = primary.asTarget('b');
   await primary.server.createSlot('b', 5_000);
   // The copy ends with a switch to a new segment.
   await standby.done({ kind: 'clone', from, settings });

@@ -29,7 +29,8 @@ test.skipIf(!HAS_PGBACKREST)(
 
     const dcs = { kornak, standby_cluster: { host: '127.0.0.1', port: replica.port } };
     const standby = await ownCluster({ scope: 'standby', members: ['s', 't'], dcs });
-    const [first, second] = [standby.member('s'), standby.member('t')];
+    const first = standby.member('s');
+    const second = standby.member('t');
     first.start();
     await until('s is the standby leader', async () => (await first.api('/standby-leader')).status === 200, WITHIN_MS);
     second.start();

@@ -10,7 +10,8 @@ import { runKornak } from '../../support/run-kornak.ts';
 test('it copies again if it has its marker, and keeps the files that are not its own', async () => {
   const cluster = await prepareCluster({ members: ['a', 'b'] });
   onTestFinished(() => cluster.stop());
-  const [a, b] = [cluster.member('a'), cluster.member('b')];
+  const a = cluster.member('a');
+  const b = cluster.member('b');
   const shell = (script: string) => {
     const [program, ...args] = [...AS_POSTGRES, 'sh', '-ec', `umask 077; ${script}`, b.dataDir];
     execFileSync(program, args, { cwd: '/' });

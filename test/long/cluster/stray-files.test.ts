@@ -29,7 +29,9 @@ async function pair() {
 test('unreadable files are named by doctor, and cost a former primary no clone if they are removed in time', async () => {
   const { cluster, leader, named, failOver } = await pair();
   const { dataDir } = leader;
-  const [file, dir, { ino }] = [`${dataDir}/pg_hba.conf.old`, `${dataDir}/pg_notes`, statSync(dataDir)];
+  const file = `${dataDir}/pg_hba.conf.old`;
+  const dir = `${dataDir}/pg_notes`;
+  const { ino } = statSync(dataDir);
   writeFileSync(file, '', { mode: 0 });
   mkdirSync(dir, { mode: 0 });
   await expect.poll(() => named(/(?<=cannot read )[^,]+/g), { timeout: 60_000 }).toEqual(new Set([file, dir]));

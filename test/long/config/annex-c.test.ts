@@ -25,7 +25,8 @@ beforeAll(async () => {
     members: ['a', 'r-1.X'],
     dcs: { postgresql: { parameters: SHARED, pg_hba: ['local all b reject'] } },
   });
-  [a, replica] = [cluster.member('a'), cluster.member('r-1.X')];
+  a = cluster.member('a');
+  replica = cluster.member('r-1.X');
   for (const member of cluster.members)
     await member.edit({
       ttl: 77,

@@ -117,7 +117,8 @@ test.each([
   ],
   [{ custom_conf: '/no/such.conf' }, /such\.conf.*\(postgres -C\)/],
 ])('%j in the local file is refused', async (postgresql, why) => {
-  const [file, before] = [await readFile(replica.file), await conf(replica)];
+  const file = await readFile(replica.file);
+  const before = await conf(replica);
   await replica.edit({ postgresql });
   replica.signal('SIGHUP');
   const said = await says(replica, 'refused_local').catch(String);

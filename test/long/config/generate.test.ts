@@ -46,7 +46,8 @@ test('a usage error exits with 2, and an unreachable server with 1', async () =>
 test('a manually configured server is adopted without a restart and keeps its settings and slots', async () => {
   const cluster = await prepareCluster({ members: ['a', 'b'] });
   onTestFinished(() => cluster.stop());
-  const [a, b] = [cluster.member('a'), cluster.member('b')];
+  const a = cluster.member('a');
+  const b = cluster.member('b');
   const [program, ...args] = [
     ...AS_POSTGRES,
     '/usr/lib/postgresql/15/bin/initdb',

@@ -17,7 +17,8 @@ beforeAll(async () => {
     pg_ident_primary: ['map x y'],
   };
   cluster = await prepareCluster({ members: ['a', 'b'], dcs: { postgresql: byRole } });
-  [a, b] = [cluster.member('a'), cluster.member('b')];
+  a = cluster.member('a');
+  b = cluster.member('b');
   for (const member of [a, b]) await member.edit({ postgresql: { config_base_name: 'main' } });
   await b.edit({ bootstrap: null, postgresql: { config_dir: b.dir } });
   cluster.startAll();

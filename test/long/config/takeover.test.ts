@@ -26,7 +26,8 @@ async function startByHand(member: TestMember): Promise<void> {
 async function pair(standby: string, names: string) {
   const cluster = await prepareCluster({ members: ['a', 'b'], dcs: { synchronous_mode: false } });
   onTestFinished(() => cluster.stop());
-  const [a, b] = [cluster.member('a'), cluster.member('b')];
+  const a = cluster.member('a');
+  const b = cluster.member('b');
   asPostgres('initdb', '-NA', 'trust', '-U', 'postgres', a.dataDir);
   await startByHand(a);
   await a.sql(`alter role postgres password '${PASSWORDS.superuser}'; create table orders();

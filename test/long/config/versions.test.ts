@@ -64,7 +64,8 @@ test('a standby of PostgreSQL 12 whose upstream is gone does not sleep through i
   const binDir = binDirOf(12) ?? context.skip('it is not installed');
   const bench = new PostgresBench();
   context.onTestFinished(() => bench.close());
-  const [member, gone] = [await bench.member('a', { binDir }), await bench.member('gone')];
+  const member = await bench.member('a', { binDir });
+  const gone = await bench.member('gone');
   await member.done({ kind: 'bootstrap', settings: SETTINGS });
   // Whether it sleeps depends on when the signal arrives. It would sleep for five seconds and be killed after four.
   for (let round = 0; round < 5; round += 1) {
@@ -79,7 +80,8 @@ test('a standby of PostgreSQL 12 is restarted to be cut off only once: its start
   const binDir = binDirOf(12) ?? context.skip('it is not installed');
   const bench = new PostgresBench();
   context.onTestFinished(() => bench.close());
-  const [member, gone] = [await bench.member('a', { binDir }), await bench.member('gone')];
+  const member = await bench.member('a', { binDir });
+  const gone = await bench.member('gone');
   await member.done({ kind: 'bootstrap', settings: SETTINGS });
   await member.done({ kind: 'startStandby', follow: gone.asTarget(undefined), settings: SETTINGS });
   await member.done({ kind: 'cutOff', settings: SETTINGS });

@@ -43,7 +43,8 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard', () => {
   });
 
   test('says who asked for a leader change, and no longer once the audit has rolled over', async () => {
-    const [cluster, endMs] = [new MockCluster(), Date.now() - 10 * MINUTE_MS];
+    const cluster = new MockCluster();
+    const endMs = Date.now() - 10 * MINUTE_MS;
     const evidence = { claims: 'bob (dashboard)' };
     cluster.events = [
       event('request.asked', endMs - 3_000, 'POST /failover {}', { evidence }),
@@ -61,7 +62,8 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard', () => {
   });
 
   test('shows the whole audit, and says when it leaves out other events', async () => {
-    const [cluster, startMs] = [new MockCluster(), Date.now() - MINUTE_MS];
+    const cluster = new MockCluster();
+    const startMs = Date.now() - MINUTE_MS;
     const later = Array.from({ length: 310 }, (_, at) => event('sync.changed', startMs + 1 + at, `change ${at}`));
     cluster.events = [event('request.answered', startMs, 'POST /reload: 202'), ...later];
     const { page } = await visit(cluster);

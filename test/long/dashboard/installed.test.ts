@@ -83,7 +83,8 @@ describe.skipIf(installedMissing() ?? !(HAS_PROMETHEUS && HAS_PGBACKREST))('the 
   });
 
   test('every Grafana query for backups, proxies and the probe returns data', async () => {
-    const [primary, dir] = [await cluster.primary(), join(cluster.dir, 'monitoring')];
+    const primary = await cluster.primary();
+    const dir = join(cluster.dir, 'monitoring');
     await primary.run(`kornakctl monitoring generate monitoring --no-exporter --ca-file ${cluster.caFile}`);
     startOnApp(
       'prometheus',

@@ -53,7 +53,9 @@ test.skipIf(chromiumMissing !== undefined)('an operator finds a blocker in the b
   const migration = run('migration', 'alter table orders add note text');
   await until('the migration waits', async () => (await sessions()).waiting_for_lock === 1);
   const readers = [1, 2].map((id) => run('shop-api', `select * from orders where id = ${id}`));
-  const [browser, url, problems] = [await launchBrowser(), await dashboardUrl(leader), [] as string[]];
+  const browser = await launchBrowser();
+  const url = await dashboardUrl(leader);
+  const problems = [] as string[];
   onTestFinished(() => browser.close());
   const page = await logIn(await newProfile(browser, problems), url, 'alice', PASSWORD);
   await openPage(page, 'Sessions');

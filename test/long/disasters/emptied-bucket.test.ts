@@ -11,7 +11,8 @@ import { LOST_COMMIT } from '../../support/violations.ts';
 import { archiveNow } from './application.ts';
 import { runSection } from './page.ts';
 
-const [MINIO, ENDPOINT] = ['/opt/kornak-test/minio', '10.0.0.5:9000'];
+const MINIO = '/opt/kornak-test/minio';
+const ENDPOINT = '10.0.0.5:9000';
 const ADMINISTRATOR = { key: 'administrator', key_secret: 'only-for-this-test' };
 const FILE = clusterFile(
   [1],

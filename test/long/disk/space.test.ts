@@ -33,7 +33,8 @@ async function serverOnDisk(): Promise<{ disk: string; server: LoneServer; membe
 
 describe.skipIf(loopDisksRefused())('on a small disk', () => {
   test('each file system has one reserve, which a full disk can release', async () => {
-    const [{ disk, server, member }, other] = [await serverOnDisk(), smallDisk(64)];
+    const { disk, server, member } = await serverOnDisk();
+    const other = smallDisk(64);
     await runChecked(['install', '-d', '-o', 'postgres', `${other}/space`]);
     await server.sql(`create tablespace extra location '${other}/space'`);
     const places = await reservePlaces(member);
@@ -109,7 +110,8 @@ describe.skipIf(loopDisksRefused())('on a small disk', () => {
 
   test('a checkpoint removes archived WAL, but only when that helps', async () => {
     const { disk, server, member } = await serverOnDisk();
-    const [walDir, statements] = [`${server.dataDir}/pg_wal`, [] as string[]];
+    const walDir = `${server.dataDir}/pg_wal`;
+    const statements = [] as string[];
     const sql: LocalMember['sql'] = (options, work) =>
       member.sql(options, (query) => work((text) => query(text).finally(() => statements.push(text))));
     const hasCheckpointed = () =>

@@ -60,7 +60,8 @@ describe.skipIf(driversMissing() !== undefined || missingProxies().length > 0)('
       await server.sql(REQUEST_FUNCTION, name);
     }
     version = /\d+\.\d+\.\d+/.exec(await runChecked(['pgbouncer', '--version']))?.[0] ?? expect.unreachable();
-    const [file, authFile] = [join(server.dir, 'pgbouncer.ini'), join(server.dir, 'users.txt')];
+    const file = join(server.dir, 'pgbouncer.ini');
+    const authFile = join(server.dir, 'users.txt');
     writeFileSync(authFile, '"shop" ""\n');
     const place = { bind: LOOPBACK, port: poolPort, socketDir: '', upstream: { host: LOOPBACK, port } };
     // With one server connection, each client meets whatever the previous one has left there.

@@ -9,7 +9,8 @@ import { LEFTOVERS, requestFor, startHosted, targetOn } from '../../support/impo
 import { startLoginServer } from '../../support/logins/server.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
 
-const [DENIED, NO_LOGIN] = [{ code: '42501' }, { code: '28P01' }];
+const DENIED = { code: '42501' };
+const NO_LOGIN = { code: '28P01' };
 const ADMINISTERED = { problem: { code: 'KN0318' } };
 const COUNT = 'select count(*) as value from orders';
 const OBJECTS = `create table orders (id serial, number int generated always as identity); insert into orders default values;

@@ -187,7 +187,8 @@ test('Ctrl-C says that a refresh goes on, and the command that it names keeps th
 
   const [program = '', ...args] = leader.product.ctl(leader.file, 'dump', 'restore', ...copy, '--replace', '--force');
   const child = spawn(program, args, { env: labEnvironment({}) });
-  const [output, ended] = [text(child.stderr), once(child, 'exit')];
+  const output = text(child.stderr);
+  const ended = once(child, 'exit');
   const sleeping = "select from pg_stat_activity where wait_event = 'PgSleep'";
   await until('the rows are loading', async () => (await leader.sql(sleeping)).length > 0);
   child.kill('SIGINT');

@@ -25,7 +25,8 @@ describeVersions([15, 18], 'on PostgreSQL %i', (version) => {
     const runs = () => readFileSync(`${server.dir}/log`, 'utf8').split('application_name=pg_restore').length;
     const runsWith = async (name: string, count: number) => {
       await as('app', 'shop', Array.from({ length: count }, (_, at) => tenant(`${name}${at}`)).join(''));
-      const [id, before] = [await dump('shop'), runs()];
+      const id = await dump('shop');
+      const before = runs();
       await restore({ dump: id, database: 'shop', as: name, owner: 'stage' });
       return runs() - before;
     };

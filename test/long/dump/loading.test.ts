@@ -156,7 +156,8 @@ describeVersions([13, 15, 18], 'on PostgreSQL %i', (version) => {
     const { server, restore, dump } = await start(version, `${SHARES}; create index on items (abs(id))`);
     await server.sql(`create tablespace fast location '${scratchDirectory()}'`);
     await server.sql('alter table rest set tablespace fast; alter index few_abs_idx set tablespace fast', 'shop');
-    const [source, before] = [{ dump: await dump('shop'), database: 'shop' }, await definitionsOf(server, 'shop')];
+    const source = { dump: await dump('shop'), database: 'shop' };
+    const before = await definitionsOf(server, 'shop');
     await server.sql('drop table few', 'shop');
     expect(await restore({ ...source, table: 'few', as: 'few' })).toMatchObject({ rows: 1, notes: [] });
     expect(await definitionsOf(server, 'shop')).toEqual(before);
@@ -172,7 +173,8 @@ describeVersions([13, 15, 18], 'on PostgreSQL %i', (version) => {
       `create table чай as select 'я' as value; create index on чай (value) where value <> 'ю'; create materialized view вид as table чай`,
       'old',
     );
-    const [source, file] = [{ dump: await dump('old'), database: 'old' }, `${server.dir}/old.sql`];
+    const source = { dump: await dump('old'), database: 'old' };
+    const file = `${server.dir}/old.sql`;
     await server.run('pg_dump', '-f', file, 'old');
     await restore({ ...source, as: '"Copy"' });
     await restore({ file, as: 'plain', owner: 'stage' });

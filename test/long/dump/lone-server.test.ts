@@ -191,7 +191,8 @@ describe.skipIf(loopDisksRefused() !== undefined)('on a disk with little more th
     `create table t${rows} as select md5(n::text) from generate_series(1, ${rows}) n`;
 
   test('a dump stops before it fills the disk, and does not start if the last one would not fit again', async () => {
-    const [server, path] = [await LoneServer.start(), smallDisk(320)];
+    const server = await LoneServer.start();
+    const path = smallDisk(320);
     const context = server.dumpContext(path);
     await server.sql(fill(100_000));
     const { id, databases } = await createDump(context, [], TASK);

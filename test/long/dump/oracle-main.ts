@@ -21,7 +21,9 @@ const { values } = parseArgs({
     sql: { type: 'boolean', default: false },
   },
 });
-const [minutes, count, first] = [Number(values.minutes), Number(values.seeds), Number(values.seed)];
+const minutes = Number(values.minutes);
+const count = Number(values.seeds);
+const first = Number(values.seed);
 const versions = values.versions.split(',').map(Number);
 const loads = LOADS.filter((load) => values.only.split(',').includes(load));
 
@@ -45,7 +47,8 @@ async function runSeeds(onEnd: (cleanUp: () => void | Promise<void>) => void): P
   const goesOn = (turn: number): boolean =>
     minutes === 0 ? turn < (count || versions.length) : performance.now() - startMs < minutes * 60_000;
   for (let turn = 0; goesOn(turn) && !stopped.signal.aborted; turn += 1) {
-    const [server, seed] = [servers[turn % servers.length], minutes + count === 0 ? first : first + turn];
+    const server = servers[turn % servers.length];
+    const seed = minutes + count === 0 ? first : first + turn;
     if (server === undefined) break;
     const problems = await checkSeed(server.lab, seed, loads).catch((error: unknown) => [reasonOf(error)]);
     server[problems.length === 0 ? 'passed' : 'failed'] += 1;

@@ -20,7 +20,8 @@ import { scratchDirectory } from '../../support/restores.ts';
 
 /** Takes a dump, and returns a function that restores from it. */
 async function dumped(server: LoneServer, format = 'custom') {
-  const [context, file] = [server.dumpContext(server.dir), `${server.dir}/shop.sql`];
+  const context = server.dumpContext(server.dir);
+  const file = `${server.dir}/shop.sql`;
   if (format === 'plain') writeFileSync(file, await server.run('pg_dump', SHOP), { mode: 0o644 });
   const source = format === 'plain' ? { file } : { dump: (await createDump(context, [SHOP], TASK)).id };
   return (request: DumpRestoreRequest) => restoreDump(context, { ...source, database: SHOP, ...request }, TASK);
@@ -43,7 +44,8 @@ describe.each([15, 18])('PostgreSQL %i', (version) => {
         server,
         "create table notes as values ('-- Name: job; Type: TABLE; Schema: cron; Owner: -'), ('next')",
       );
-      const [before, restore] = [await contentsOf(server), await dumped(server, format)];
+      const before = await contentsOf(server);
+      const restore = await dumped(server, format);
       await dropShop(server);
 
       // A file does not say who administered its roles.
@@ -61,7 +63,8 @@ describe.each([15, 18])('PostgreSQL %i', (version) => {
   onServer('a table is restored with the rows of all its descendants, which no live table sees', async () => {
     const server = await startLoneShop(version);
     const count = async (table: string) => Number(await server.sql(`select count(*) as value from ${table}`, SHOP));
-    const [changes, restore] = [await count('history.changes'), await dumped(server)];
+    const changes = await count('history.changes');
+    const restore = await dumped(server);
     await inShop(server, 'delete from readings');
 
     expect(await restore({ table: 'readings', as: 'old' })).toMatchObject({ rows: 100 });
@@ -73,7 +76,8 @@ describe.each([15, 18])('PostgreSQL %i', (version) => {
 
   onServer('roles are created although their grants depend on existing roles', async () => {
     const server = await startLoneShop(version);
-    const [{ roles, memberships }, restore] = [await contentsOf(server), await dumped(server)];
+    const { roles, memberships } = await contentsOf(server);
+    const restore = await dumped(server);
     await dropShop(server);
     await server.sql('drop role cashier, staff');
 

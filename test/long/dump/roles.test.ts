@@ -5,7 +5,8 @@ import { startLoginServer } from '../../support/logins/server.ts';
 import { TASK } from '../../support/lone-server.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
 
-const [DENIED, NO_LOGIN] = [{ code: '42501' }, { code: '28P01' }];
+const DENIED = { code: '42501' };
+const NO_LOGIN = { code: '28P01' };
 
 async function start(version: number) {
   const lab = await startLoginServer(version);

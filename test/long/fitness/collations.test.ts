@@ -91,7 +91,9 @@ beforeAll(async () => {
   cluster = await prepareCluster({
     dcs: { postgresql, kornak: LONG_LEASE, synchronous_mode: true, failsafe_mode: false },
   });
-  [a, b, c] = [cluster.member('a'), cluster.member('b'), cluster.member('c')];
+  a = cluster.member('a');
+  b = cluster.member('b');
+  c = cluster.member('c');
   start(a, 'old');
   await cluster.primary();
   await a.sql(`CREATE ROLE "the ""app""" LOGIN PASSWORD '${APP.password}'`);

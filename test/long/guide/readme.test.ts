@@ -45,7 +45,8 @@ test.skipIf(machinesMissing() ?? driversMissing())('the README', { timeout: 1_80
   const readOnly = [...(await laptopDirs()), await installedDrivers()];
   const room = await MachineRoom.create(MACHINES, { cloud: true, bare: MACHINES, readOnly });
   onTestFinished(() => room.remove());
-  const [ops, nodes] = [room.at('ops'), room.machines.slice(1)];
+  const ops = room.at('ops');
+  const nodes = room.machines.slice(1);
   await Promise.all(nodes.map((node) => node.cut()));
   await prepareLaptop(room);
   await startReceiver(ops);

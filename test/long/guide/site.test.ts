@@ -120,7 +120,8 @@ describe.skipIf(chromiumMissing !== undefined)("the manual's site", { timeout: 1
 
   it('has the right page among the first three results for 27 of 30 questions', async () => {
     await openSearch();
-    const [missed, heldOut] = [await unanswered(QUESTIONS.tuning), await unanswered(QUESTIONS.held_out)];
+    const missed = await unanswered(QUESTIONS.tuning);
+    const heldOut = await unanswered(QUESTIONS.held_out);
     process.stdout.write(`The search missed ${missed.length} tuning and ${heldOut.length} held-out questions.\n`);
     expect(Object.keys(QUESTIONS.tuning).length - missed.length, missed.join('; ')).toBeGreaterThanOrEqual(27);
   });

@@ -157,7 +157,8 @@ describeVersions([13, 15, 18], 'PostgreSQL %i', (version) => {
       await server.sql('create database open');
       writeFileSync(`${server.dataDir}/pg_hba.conf`, RULES);
       await server.pgCtl('restart');
-      const [logs, shop] = [new Logs(server, formats), { ...server.target, user: 'shop', database: 'postgres' }];
+      const logs = new Logs(server, formats);
+      const shop = { ...server.target, user: 'shop', database: 'postgres' };
       await logs.next();
       const crashLogs = await Promise.all(formats.map((format) => crashLogOf(format, logs.pathOf(format))));
       const crashes = () => Promise.all(crashLogs.map((log) => log.next()));
@@ -216,7 +217,8 @@ describeVersions([13, 15, 18], 'PostgreSQL %i', (version) => {
   );
 
   test("a standby's real troubles are still found", async () => {
-    const [primary, dir] = [await LoneServer.start(version, undefined, { archive_mode: 'off' }), scratchDirectory()];
+    const primary = await LoneServer.start(version, undefined, { archive_mode: 'off' });
+    const dir = scratchDirectory();
     await primary.sql("create role locked login replication password 'right'; create role plain login");
     await primary.run('pg_basebackup', '-D', `${dir}/data`, '-N', '--checkpoint=fast');
     writeFileSync(`${dir}/data/standby.signal`, '');

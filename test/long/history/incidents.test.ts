@@ -70,7 +70,8 @@ test.skipIf(chromiumMissing !== undefined)('the history explains five incidents'
   replica.signal('SIGTERM');
   await replica.exited();
   const restarted = startMembers(cluster);
-  const [browser, problems] = [await launchBrowser(), [] as string[]];
+  const browser = await launchBrowser();
+  const problems = [] as string[];
   onTestFinished(() => browser.close());
   await restarted;
 

@@ -23,7 +23,8 @@ test.skipIf(lacksRussian).each(['stderr', 'csvlog', 'jsonlog'])(
     });
     const member: LocalMember = { ...server.restoreHost().member, stateDir: server.dir };
     await server.sql('create database "shop_тест"');
-    const [counter, taken] = [new ErrorCounter(member), [] as ReturnType<ErrorCounter['take']>[]];
+    const counter = new ErrorCounter(member);
+    const taken = [] as ReturnType<ErrorCounter['take']>[];
     await until('the message has been repeated', async () => {
       await expect(server.sql('select total', 'shop_тест')).rejects.toThrow('столбец');
       await counter.read();

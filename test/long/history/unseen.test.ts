@@ -45,7 +45,8 @@ const PARAMETERS = {
 async function startShop() {
   const dcs = { kornak: { ...LONG_LEASE, history: { enabled: true } }, postgresql: { parameters: PARAMETERS } };
   const cluster = await ownCluster({ ...HARDWARE_OPTIONS, members: ['pg1'], dcs, parameters: PARAMETERS });
-  const [member, host] = [cluster.member('pg1'), cluster.network.hosts[0]];
+  const member = cluster.member('pg1');
+  const host = cluster.network.hosts[0];
   if (host === undefined) throw new Error('the cluster has no host');
   const disk = new LoopDisk(`${member.dir}.img`, dirname(member.dataDir), 'postgres', { sizeMiB: 3_000, isKept: true });
   const device = (await runChecked(['mountpoint', '-d', disk.path])).trim();
@@ -141,7 +142,8 @@ test.skipIf(IS_MISSING)('the history explains ten published incidents', { timeou
     if (incident === undefined) expect.soft(findings, name).toEqual([]);
     else outcomes[name] = outcomeOf(incident, findings);
   }
-  const [all, message] = [Object.values(outcomes), JSON.stringify(outcomes, null, 2)];
+  const all = Object.values(outcomes);
+  const message = JSON.stringify(outcomes, null, 2);
   expect(all, message).not.toContain('wrong cause');
   expect(all.filter((outcome) => outcome === 'named').length, message).toBeGreaterThanOrEqual(9);
 });

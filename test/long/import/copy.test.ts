@@ -35,7 +35,8 @@ describeVersions([13, 18], 'PostgreSQL %i', (version) => {
       await hosted.asProvider(`alter role ${HOSTED.user} set ${name}_timeout = '2s'`);
     const as = await prepareShop(server);
     await server.sql("create extension hstore; alter database shop set work_mem = '7MB'", 'shop');
-    const [target, request] = [targetOn(server), requestFor(hosted)];
+    const target = targetOn(server);
+    const request = requestFor(hosted);
 
     expect(await planImport(target, request)).toMatchObject({
       problems: [],

@@ -41,7 +41,9 @@ async function following(from: number, to: number) {
   ]);
   await hosted.sql(AWKWARD);
   await hosted.asProvider(`alter role ${HOSTED.user} bypassrls; alter table notes force row level security`);
-  const [as, target, orders] = [await prepareShop(server), targetOn(server), startOrders(hosted)];
+  const as = await prepareShop(server);
+  const target = targetOn(server);
+  const orders = startOrders(hosted);
   expect(await startImport(target, requestFor(hosted, { follow: true }))).toMatchObject({ outcome: 'following' });
   const staging = await server.sql('select subname as value from pg_subscription');
   const status = async () => (await asSuperuser(target, (query) => readStatuses(query, target)))[0];

@@ -192,7 +192,8 @@ describeVersions([17], 'on PostgreSQL %i', (version) => {
   test.each([false, true])('nothing of the import remains on either side, with follow: %s', async (follow) => {
     const { hosted, server, target } = await servers(version, version, JOBS);
     await hosted.asProvider('drop schema _heroku, heroku_ext cascade; drop extension pg_buffercache');
-    const [theirs, agents] = [await hosted.asProvider(OBJECTS), await server.sql(OBJECTS)];
+    const theirs = await hosted.asProvider(OBJECTS);
+    const agents = await server.sql(OBJECTS);
     await startImport(target, requestFor(hosted, { follow }));
     if (follow) for (const step of [finishImport, cleanUpImport]) await step(target, SHOP);
     expect([await hosted.asProvider(OBJECTS), await server.sql(OBJECTS, 'shop')]).toEqual([theirs, theirs]);

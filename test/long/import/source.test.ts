@@ -135,7 +135,8 @@ describeVersions([17], 'PostgreSQL %i', (version) => {
 
   test.skipIf(!existsSync(PGBOUNCER))("a plan sets nothing in a pooler's sessions", async () => {
     const { hosted, target } = await servers(version, ORDERS);
-    const [[port = 0], file] = [await freePorts(1), `${hosted.dir}/pgbouncer.ini`];
+    const [port = 0] = await freePorts(1);
+    const file = `${hosted.dir}/pgbouncer.ini`;
     const lines = [
       `[databases]\n${HOSTED.database} = host=${hosted.dir} port=${hosted.port} user=${HOSTED.user} pool_size=1`,
       `[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = ${port}\nunix_socket_dir = ${hosted.dir}`,

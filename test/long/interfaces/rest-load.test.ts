@@ -34,7 +34,8 @@ test('silent, slow and pipelining clients neither block health checks nor cost t
 });
 
 test('10,000 random requests cause no write, leaked secret, restart or resource leak', async () => {
-  const [before, held] = [await term(), await holdingOf(member)];
+  const before = await term();
+  const held = await holdingOf(member);
   const requests = randomRequests(10_000, 5);
   const statuses = new Set<number>();
   const client = async () => {

@@ -55,7 +55,9 @@ test('a primary that fails its agent hands over only once the standby is free of
   const { leader, replica } = await startPair(cluster);
   await cluster.synchronous();
   await createTables(leader, LOCKS * CONNECTIONS);
-  const [worker, reader, endAgentSession] = [await session(leader), await session(replica), await agentSession(leader)];
+  const worker = await session(leader);
+  const reader = await session(replica);
+  const endAgentSession = await agentSession(leader);
   const migration = await migrate(leader, LOCKS * CONNECTIONS);
   await expect.poll(() => replica.sql(`select from pg_locks where relation = 't800'::regclass`), SOON).toHaveLength(1);
   await fill(worker);
@@ -99,7 +101,8 @@ test('standbys that admit no session still elect a primary, which the others fol
 
 test('a standby whose replay overflows its lock table starts with a larger one, and can take over', async () => {
   const cluster = await ownCluster({ members: ['a', 'b'], dcs });
-  const [leader, replica] = [cluster.member('a'), cluster.member('b')];
+  const leader = cluster.member('a');
+  const replica = cluster.member('b');
   // Each worker adds to the lock table, and a standby need not have as many.
   await leader.edit({ postgresql: { parameters: { autovacuum_max_workers: 40 } } });
   leader.start();
@@ -129,7 +132,9 @@ test.for(['keeps', 'has lost'])(
     await cluster.synchronous();
     await createTables(leader, LOCKS * CONNECTIONS);
     const voter = async () => JSON.parse((await cluster.storeValue('sync')) ?? '{}').sync_standby || undefined;
-    const [worker, endAgentSession, first] = [await session(leader), await agentSession(leader), await voter()];
+    const worker = await session(leader);
+    const endAgentSession = await agentSession(leader);
+    const first = await voter();
     const commit = () => worker.query("select pg_logical_emit_message(true, 'a', 'b')");
     // A commit takes a lock on its transaction ID.
     const makeRoom = () => worker.query('select pg_advisory_unlock(1)');

@@ -23,7 +23,8 @@ function psql({ target: { host, port } }: TestMember, statement: string): string
 
 describe.skipIf(lacksVersion(16, 17, 18))('three members', { timeout: 600_000 }, () => {
   test('a replica that stopped one transaction early is cloned, and logical replication from 17 continues', async () => {
-    const [cluster, hook] = [await clusterOn(17), `${scratchDirectory()}/before-stop`];
+    const cluster = await clusterOn(17);
+    const hook = `${scratchDirectory()}/before-stop`;
     writeFileSync(hook, '');
     for (const member of cluster.members) await member.edit({ postgresql: { before_stop: `sh ${hook}` } });
     const [[primary, late = primary], publisher] = await Promise.all([startMembers(cluster), startPublisher()]);

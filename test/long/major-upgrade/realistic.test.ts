@@ -90,7 +90,8 @@ test.skipIf(!IS_AVAILABLE)('no transaction fails, and nothing is lost', { timeou
 
   expect(await proxies.status()).toContainEqual(expect.objectContaining({ waitTimeoutSeconds: 120 }));
   const pooler = proxies.target('pgbouncer');
-  const [clients, table] = [await startClients(cluster, pooler), `via_${pooler.port}`];
+  const clients = await startClients(cluster, pooler);
+  const table = `via_${pooler.port}`;
   const consumer = await startConsumer(primary, table);
   await slotCopied(cluster);
   const contents = await portableContents(primary);

@@ -49,10 +49,8 @@ async function check(server: LoneServer, trial: Trial, more: object = {}) {
 
 async function journalOf({ dataDir }: Instance): Promise<Journal> {
   const version = { system_id: '', bin_dir: '/' };
-  const [from, to] = [
-    { ...version, major: 14 },
-    { ...version, major: 18 },
-  ];
+  const from = { ...version, major: 14 };
+  const to = { ...version, major: 18 };
   return { id: 'one', role: 'primary', stage: 'held', from, to, ...(await outsideDirectories(dataDir)) };
 }
 
@@ -128,14 +126,16 @@ describe.skipIf([14, 18].some((version) => binDirOf(version) === undefined))(
     });
 
     test('a copy with its own tablespace and WAL directory is linked, and the original can still go back', async () => {
-      const [server, dir] = [await startLoneShop(14), scratchDirectory('fast')];
+      const server = await startLoneShop(14);
+      const dir = scratchDirectory('fast');
       await addTablespace(server, `${dir}/fast`);
       await server.sql("select pg_create_logical_replication_slot('feed', 'pgoutput')");
       const { old, next } = await instancesFor(server.restoreHost(), TARGET);
       const early = await readFacts(old);
       await server.sql('create unlogged table cache as select 1 as value');
       await server.sql("select pg_replication_slot_advance('feed', pg_current_wal_lsn())");
-      const [facts, contents] = [await readFacts(old), await portableContents(server)];
+      const facts = await readFacts(old);
+      const contents = await portableContents(server);
       await server.pgCtl('stop');
       const checkpoint = { lsn: lsnToText((await controlOf(old, old.dataDir)).checkpointLsn), timeline: 1 };
       await assertDrained(old, facts, checkpoint);
@@ -146,7 +146,8 @@ describe.skipIf([14, 18].some((version) => binDirOf(version) === undefined))(
       mv copy/pg_wal wal && ln -s "$1/wal" copy/pg_wal`;
       await runChecked(['sh', '-c', copying, old.dataDir, dir]);
 
-      const [workshop, journal] = [await Workshop.open(old, facts.template), await journalOf(old)];
+      const workshop = await Workshop.open(old, facts.template);
+      const journal = await journalOf(old);
       const upgrade = { old, next, workshop, settings, ...placesOf(old.dataDir, 18) };
       await workshop.initdb(next, upgrade.newDir);
       await parkOld(old, journal);
@@ -155,7 +156,8 @@ describe.skipIf([14, 18].some((version) => binDirOf(version) === undefined))(
       expect(readdirSync(`${upgrade.newDir}/pg_replslot`)).toEqual(['feed']);
 
       const key = Buffer.alloc(32, 1);
-      const [sender, copy] = [new Sender(key), { ...next, dataDir: `${dir}/copy` }];
+      const sender = new Sender(key);
+      const copy = { ...next, dataDir: `${dir}/copy` };
       const copyJournal = await journalOf(copy);
       await sender.offer({ dir: upgrade.oldDir, major: 14 }, { dir: upgrade.newDir, major: 18 });
       const linked = await linkEarly(copy, 18);

@@ -52,7 +52,8 @@ describe.skipIf(lacksVersion(13, 17, 18) || !historyHasRelease('0.3.0'))('an upg
   test("is refused for a replica's access rules, a missing dictionary and a shared archive", async () => {
     const archive = scratchDirectory();
     const cluster = await clusterOn(13, { members, parameters: { restore_command: `cp ${archive}/%f %p` } });
-    const [a, b] = [cluster.member('a'), cluster.member('b')];
+    const a = cluster.member('a');
+    const b = cluster.member('b');
     a.start();
     await cluster.primary();
     await b.edit({ postgresql: { parameters: { restore_command: null }, pg_ident: ['staff joe /(unclosed'] } });

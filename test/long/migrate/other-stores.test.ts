@@ -105,7 +105,9 @@ async function startConsul(): Promise<{ readonly host: string; readonly ports: (
 
 /** Closes the sessions of a server whose checks fail for a moment. Its socket is in the primary's directory. */
 async function startHaproxy({ members }: TestCluster, { dir }: TestMember) {
-  const [[port = 0], file, socket] = [await freePorts(1), join(dir, 'haproxy.cfg'), join(dir, 'admin.sock')];
+  const [port = 0] = await freePorts(1);
+  const file = join(dir, 'haproxy.cfg');
+  const socket = join(dir, 'admin.sock');
   const servers = members.map((it, at) => `server pg${at + 1} 127.0.0.1:${it.port} check port ${it.apiPort}\n`);
   await writeFile(
     file,

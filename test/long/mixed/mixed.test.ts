@@ -90,7 +90,8 @@ async function followsUnderNewKey(cluster: TestCluster, leader: TestMember, stan
   await standby.killNode();
   await patchConfig(leader, { ttl: TTL_S + 1 });
   await until('Patroni has rewritten the leader key', async () => {
-    const [key, history] = [await revisionOf(cluster, 'leader'), await revisionOf(cluster, 'history')];
+    const key = await revisionOf(cluster, 'leader');
+    const history = await revisionOf(cluster, 'history');
     return history > 0 && key > history;
   });
   standby.start();
@@ -129,7 +130,8 @@ describe.skipIf(missing !== undefined)(title, () => {
   afterAll(() => Promise.all(clusters.map((cluster) => cluster.stop())));
 
   async function synchronous(cluster: TestCluster): Promise<void> {
-    const [k1, p1] = [cluster.member('k1'), cluster.member('p1')];
+    const k1 = cluster.member('k1');
+    const p1 = cluster.member('p1');
     await startCluster(cluster);
     await keepOut(cluster.member('k2'));
     const writer = new CountingWriter(cluster);
@@ -153,7 +155,8 @@ describe.skipIf(missing !== undefined)(title, () => {
   }
 
   async function asynchronous(cluster: TestCluster): Promise<void> {
-    const [k1, p1] = [cluster.member('k1'), cluster.member('p1')];
+    const k1 = cluster.member('k1');
+    const p1 = cluster.member('p1');
     await startCluster(cluster);
     await k1.sql('create table counted (n bigint primary key)');
     let rows = 0;

@@ -26,7 +26,9 @@ test.skipIf(patroniMissing() !== undefined || !historyHasRelease(PREVIOUS_RELEAS
         (...args) =>
           (commands[name] ?? kornakCommand)(...args),
     });
-    const [current, old, patroni] = [cluster.member('new'), cluster.member('old'), cluster.member('patroni')];
+    const current = cluster.member('new');
+    const old = cluster.member('old');
+    const patroni = cluster.member('patroni');
     await fitForPatroni(patroni);
     for (const member of cluster.members) await member.edit(WITH_API_LOGIN);
     current.start();
@@ -77,7 +79,8 @@ test.skipIf(binDirOf(18) === undefined || !existsSync(OLDER_MINOR))(
   'doctor names different minor versions of PostgreSQL',
   async () => {
     const cluster = await ownCluster({ members: ['a', 'b'], dcs: { kornak: LONG_LEASE }, seed: false });
-    const [a, b] = [cluster.member('a'), cluster.member('b')];
+    const a = cluster.member('a');
+    const b = cluster.member('b');
     await a.edit({ ...WITH_API_LOGIN, postgresql: { bin_dir: binDirOf(18) } });
     await b.edit({ ...WITH_API_LOGIN, postgresql: { bin_dir: OLDER_MINOR } });
     await startPair(cluster);

@@ -268,7 +268,8 @@ describe('settings', () => {
   });
 
   it('names other services that would start the data directory', async () => {
-    const [debian, units] = [join(replica.dir, 'clusters/15/main'), join(replica.dir, 'units')];
+    const debian = join(replica.dir, 'clusters/15/main');
+    const units = join(replica.dir, 'units');
     for (const dir of [debian, join(units, 'multi-user.target.wants')]) await mkdir(dir, { recursive: true });
     await writeFile(join(debian, 'postgresql.conf'), `data_directory = '${replica.dataDir}'\n`);
     await writeFile(join(debian, 'start.conf'), '# auto, manual or disabled\nauto\n');
@@ -343,7 +344,8 @@ describe.skipIf(findProgram('etcdctl') === undefined)('etcd', () => {
 
   it('names a slow endpoint, and a member that is cut off', async () => {
     const port = Number(new URL(cluster.etcd.endpoints[0] ?? '').port);
-    const [slow, link] = [await TcpProxy.to(port, { delayMs: 150 }), await TcpProxy.to(port)];
+    const slow = await TcpProxy.to(port, { delayMs: 150 });
+    const link = await TcpProxy.to(port);
     onTestFinished(() => {
       for (const proxy of [slow, link]) proxy.close();
     });

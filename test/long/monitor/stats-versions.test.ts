@@ -52,7 +52,8 @@ describeVersions(SUPPORTED_VERSIONS, 'statistics on PostgreSQL %i', (version) =>
     await standby.done({ kind: 'clone', from: primary.asTarget('b'), settings });
     await standby.done({ kind: 'startStandby', follow: primary.asTarget('b'), settings });
     await standby.streams();
-    [a, b] = [localMember(primary), localMember(standby)];
+    a = localMember(primary);
+    b = localMember(standby);
     await primary.sql(
       'create table small as select 1 as n',
       'create table big as select generate_series(1, 20000) as n',
@@ -102,7 +103,8 @@ describeVersions(SUPPORTED_VERSIONS, 'statistics on PostgreSQL %i', (version) =>
   });
 
   it('names the blocker of a lock, and does not wait for the locked table', async () => {
-    const [holder, waiter] = [await primary.connect(), await primary.connect()];
+    const holder = await primary.connect();
+    const waiter = await primary.connect();
     await holder.query('begin; lock table big');
     const waiting = waiter.query(`select count(*) from big /* password 'hunter2' */`);
     onTestFinished(async () => {

@@ -9,7 +9,8 @@ export const WITH_IDLE_CPU: readonly Outage[] = [
     source: 'https://gocardless.com/blog/zero-downtime-postgres-migrations-the-hard-parts/',
     named: [/lock/, /analytics/],
     async plant({ session, repeat }) {
-      const [reader, migrator] = [await session('analytics'), await session('migrate')];
+      const reader = await session('analytics');
+      const migrator = await session('migrate');
       await reader.query('BEGIN; SELECT count(*) FROM products');
       repeat(1, () => reader.query('SELECT pg_sleep(600) FROM products'));
       repeat(1, () => migrator.query('ALTER TABLE products ADD note text'));

@@ -54,7 +54,8 @@ export class SmallShop {
   }
 
   async #serve(isOrder: boolean): Promise<void> {
-    const [product, customer] = [1 + randomInt(ROWS.products), 1 + randomInt(ROWS.customers)];
+    const product = 1 + randomInt(ROWS.products);
+    const customer = 1 + randomInt(ROWS.customers);
     const client = await this.pool.connect();
     try {
       await client.query('SELECT count(*) FROM charges WHERE lower(token) = $1', [customer]);

@@ -42,7 +42,8 @@ export function openStage(options: Omit<Outage, 'plant' | 'named'>): Promise<Sta
 }
 
 async function startStage({ name, data = '', isDirect, pool }: Omit<Outage, 'plant' | 'named'>) {
-  const [http, chat] = [await startHttpReceiver(), await startHttpReceiver()];
+  const http = await startHttpReceiver();
+  const chat = await startHttpReceiver();
   for (const receiver of [http, chat]) onTestFinished(() => receiver.close());
   const channels = [{ webhook: { url: `${http.url}/hook` } }, { slack: { url: `${chat.url}/chat` } }];
   const cluster = await ownCluster({
@@ -106,11 +107,13 @@ export async function runOutages(outages: readonly Outage[], cpu: 'idle' | 'busy
   await sleep(CALM_MS);
   const freeCpu = cpu === 'busy' ? occupyCpu() : undefined;
   const runs = staged.map(async ({ outage, stage }) => {
-    const [plantedMs, early] = [Date.now(), stage.fired().map(({ alert }) => alert)];
+    const plantedMs = Date.now();
+    const early = stage.fired().map(({ alert }) => alert);
     await outage.plant(stage);
     const find = () => stage.fired().find(({ alert }) => alert === 'requests_failing');
     await holdsWithin(() => find() !== undefined, NOTIFY_MS);
-    const [notification, afterMs] = [find(), Date.now() - plantedMs];
+    const notification = find();
+    const afterMs = Date.now() - plantedMs;
     const run = { score: scoreOf(outage, notification), plantedMs, afterMs, early, failed: stage.shop.failed };
     await writeFile(join(stage.results, 'run.json'), JSON.stringify(run));
     return { ...run, stage, notification };

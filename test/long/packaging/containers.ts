@@ -63,7 +63,8 @@ const bind = (source: string, destination: string, mode = 'rw') => ({ source, de
 /** As in Docker, a new volume gets the owner and the mode of the image's directory. */
 function volume(dir: string, text: string) {
   const [name = '', destination = '', access] = text.split(':');
-  const [source, { uid, gid, mode }] = [join(dir, 'volumes', name), statSync(join(dir, 'root', destination))];
+  const source = join(dir, 'volumes', name);
+  const { uid, gid, mode } = statSync(join(dir, 'root', destination));
   mkdirSync(source, { recursive: true, mode });
   chownSync(source, uid, gid);
   return bind(source, destination, access);
@@ -119,7 +120,8 @@ export async function composeProject(dir: string) {
   const names = services.map(({ hostname }, index) => `${addresses[index]} ${hostname}\n`);
   writeFileSync(join(dir, 'hosts'), `127.0.0.1 localhost\n${names.join('')}`);
   const create = async (service: Service, index: number) => {
-    const [id, logFile] = [`${project}-${service.hostname}`, join(dir, `${service.hostname}.log`)];
+    const id = `${project}-${service.hostname}`;
+    const logFile = join(dir, `${service.hostname}.log`);
     onTestFinished(async () => void (await run(['runc', 'delete', '--force', id])));
     const bundle = writeBundle(dir, service, network.hosts[index]?.namespace ?? '');
     const start = () => launch({ command: ['runc', 'run', '--bundle', bundle, id], logFile, orphanSignal: 'TERM' });

@@ -39,7 +39,8 @@ describe.skipIf(machinesMissing() ?? !hasPrograms('lintian', 'micromamba'))('the
   const untilPrimary = () => until('it is the primary', () => machine.run('curl -sf 127.0.0.1:8008/primary'), 90_000);
 
   async function expectOnlyAgentReplaced(script: string): Promise<void> {
-    const [agent, server] = [await show('MainPID'), await postmaster()];
+    const agent = await show('MainPID');
+    const server = await postmaster();
     await machine.run(script);
     await until('a new agent runs', async () => !['0', agent].includes(await show('MainPID')));
     await untilPrimary();

@@ -47,7 +47,8 @@ describe.each([15, 18])('a promotion on PostgreSQL %i', (version) => {
     async ({ event, report, change }) => {
       const notes: string[] = [];
       const { a, b } = await startPair(binDir, notes);
-      const [blocker, bystander] = [await b.connect(), await b.connect()];
+      const blocker = await b.connect();
+      const bystander = await b.connect();
       await blocker.query("SET application_name = 'report'");
       await blocker.query(report);
       await bystander.query('BEGIN; SELECT 1');
@@ -73,7 +74,8 @@ describe.each([15, 18])('a promotion on PostgreSQL %i', (version) => {
 test('a session that does not exit is terminated once, and the promotion times out', async () => {
   const notes: string[] = [];
   const { a, b } = await startPair(undefined, notes);
-  const [blocker, bystander] = [await b.connect(), await b.connect()];
+  const blocker = await b.connect();
+  const bystander = await b.connect();
   const [{ pid }] = (await blocker.query('SELECT pg_backend_pid() AS pid')).rows;
   await blocker.query('BEGIN; TABLE orders');
   await bystander.query('BEGIN; SELECT 1');

@@ -14,7 +14,9 @@ const REPOSITORY = 'shift $(($# - 2)); test "$1" = 00000002.history && echo "1 0
 test('without its agent, a standby survives a backend crash and a restart, and its promotion skips the number', async () => {
   const bench = new PostgresBench();
   onTestFinished(() => bench.close());
-  const [a, b, dir] = [await bench.primary('a'), await bench.member('b'), bench.directory('backup')];
+  const a = await bench.primary('a');
+  const b = await bench.member('b');
+  const dir = bench.directory('backup');
   const { dataDir } = b.options;
   writeFileSync(`${dir}/pgbackrest`, REPOSITORY);
   writeFileSync(`${dir}/foreign-v1.00000002.history`, '');

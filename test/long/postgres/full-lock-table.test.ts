@@ -14,7 +14,8 @@ describeVersions(SUPPORTED_VERSIONS, 'a full lock table on PostgreSQL %i', (vers
     const bench = new PostgresBench();
     onTestFinished(() => bench.close());
     const options = { binDir: binDirOf(version) };
-    const [a, b] = [await bench.member('a', options), await bench.member('b', options)];
+    const a = await bench.member('a', options);
+    const b = await bench.member('b', options);
     await a.done({ kind: 'bootstrap', settings });
     await a.done({ kind: 'startPrimary', settings });
     await b.done({ kind: 'clone', from: a.asTarget(undefined), settings });

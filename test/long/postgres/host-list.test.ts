@@ -6,7 +6,9 @@ import { deadlineIn } from '../../../src/system/deadline.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { realClock } from '../../support/real-clock.ts';
 
-const [PRIMARY, STANDBY, ABSENT] = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
+const PRIMARY = '127.0.0.1';
+const STANDBY = '127.0.0.2';
+const ABSENT = '127.0.0.3';
 const bench = new PostgresBench();
 let a: PostgresMember;
 

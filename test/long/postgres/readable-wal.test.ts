@@ -36,7 +36,8 @@ describe.each([15, 18])('readable WAL on PostgreSQL %i', (version) => {
   async function startPair(): Promise<readonly [PostgresMember, PostgresMember]> {
     const bench = new PostgresBench();
     onTestFinished(() => bench.close());
-    const [a, b] = [await bench.member('a', { binDir }), await bench.member('b', { binDir })];
+    const a = await bench.member('a', { binDir });
+    const b = await bench.member('b', { binDir });
     await a.done({ kind: 'bootstrap', settings });
     await a.done({ kind: 'startPrimary', settings });
     await b.done({ kind: 'clone', from: a.asTarget(undefined), settings });

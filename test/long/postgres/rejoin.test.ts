@@ -107,7 +107,8 @@ describe('a former primary rejoins', () => {
     const wal = join(a.options.dataDir, 'pg_wal');
     await a.done({ kind: 'startStandby', follow: b.asTarget('a'), settings: SETTINGS });
     await eventually('it has the history of timeline 2', () => existsSync(join(wal, '00000002.history')));
-    const [own, other] = [await a.standbyStatus(), await b.primaryStatus()];
+    const own = await a.standbyStatus();
+    const other = await b.primaryStatus();
     expect([own.timeline, other.timeline]).toEqual([1, 2]);
     await a.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
   });

@@ -17,7 +17,8 @@ test('the replica follows the leader without replaying what the restore left out
   const archiving = { archive_mode: 'on', archive_command: `cp %p ${archive}/new && mv ${archive}/new ${archive}/%f` };
   const old = await bench.primary('old', { ...SETTINGS, parameters: { ...SETTINGS.parameters, ...archiving } });
   const settings = { ...SETTINGS, parameters: { ...SETTINGS.parameters, restore_command: `cp ${archive}/%f %p` } };
-  const [a, b] = [await bench.member('a'), await bench.member('b')];
+  const a = await bench.member('a');
+  const b = await bench.member('b');
   const stop = { kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'a test' } as const;
   for (const member of [a, b]) {
     await member.done({ kind: 'clone', from: old.asTarget(undefined), settings });

@@ -18,7 +18,8 @@ describeVersions([13, 15, 17, 19], 'a copied slot on PostgreSQL %i', (version) =
     const bench = new PostgresBench();
     onTestFinished(() => bench.close());
     const binDir = binDirOf(version);
-    const [a, b] = [await bench.member('a', { binDir }), await bench.member('b', { binDir })];
+    const a = await bench.member('a', { binDir });
+    const b = await bench.member('b', { binDir });
     await a.done({ kind: 'bootstrap', settings });
     await a.done({ kind: 'startPrimary', settings });
     await a.server.createSlot('b', 5_000);

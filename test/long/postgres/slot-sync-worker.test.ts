@@ -23,7 +23,8 @@ test.skipIf(binDir === undefined)(
     await b.done({ kind: 'clone', from: a.asTarget('b'), settings });
     await b.done({ kind: 'startStandby', follow: a.asTarget('b'), settings });
     await b.streams();
-    const [primary, standby] = [(await a.observe()).postmaster, (await b.observe()).postmaster];
+    const primary = (await a.observe()).postmaster;
+    const standby = (await b.observe()).postmaster;
     if (primary === undefined || standby === undefined) throw new Error('PostgreSQL is not running');
     const workers = () => childrenOf(standby, (title) => title.endsWith('slotsync worker'));
     await eventually('the worker has started', () => workers().length === 1);

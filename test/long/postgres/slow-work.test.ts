@@ -30,7 +30,8 @@ async function signalled(member: PostgresMember, type: string, name: 'SIGSTOP' |
 function trickle(pid: number, forMs: number): void {
   const endMs = performance.now() + forMs;
   const pace = setInterval(() => {
-    const [before, untilMs] = [bytesWritten(pid), performance.now() + 500];
+    const before = bytesWritten(pid);
+    const untilMs = performance.now() + 500;
     signal(pid, 'SIGCONT');
     if (performance.now() > endMs) return;
     while (bytesWritten(pid) === before && performance.now() < untilMs);
@@ -79,7 +80,8 @@ test('crash recovery keeps the archived WAL that a rewind will read', async () =
 });
 
 test('a missing-WAL diagnosis is cleared when the WAL arrives or the member is cloned', async () => {
-  const [a, b] = [await bench.primary('source'), await bench.member('copy')];
+  const a = await bench.primary('source');
+  const b = await bench.member('copy');
   mkdirSync(b.options.stateDir, { recursive: true });
   const troubleAfter = async (line: string) => {
     appendFileSync(join(b.options.stateDir, 'postgres.log'), `${line}\n`);

@@ -70,7 +70,8 @@ test('lookup functions that other roles can call or replace are found and repair
 
 test.skipIf(process.getuid?.() !== 0)("an adoption does not follow a link to root's files", async () => {
   const dir = scratchDirectory('data', 'etc');
-  const [dataDir, secret] = [`${dir}/data`, `${dir}/secret`];
+  const dataDir = `${dir}/data`;
+  const secret = `${dir}/secret`;
   const files = { config: `${dataDir}/postgresql.conf`, hba: `${dir}/etc/pg_hba.conf`, ident: `${dir}/etc/absent` };
   writeFileSync(secret, 'only for root', { mode: 0o600 });
   for (const path of [files.config, `${dataDir}/PG_VERSION`]) writeFileSync(path, '');
@@ -86,7 +87,8 @@ test.skipIf(process.getuid?.() !== 0)("an adoption does not follow a link to roo
 
 test.skipIf(process.getuid?.() !== 0)('setup does not give postgres the target of its link', async () => {
   const dir = scratchDirectory('home');
-  const [link, target] = [`${dir}/home/data`, `${dir}/of-root`];
+  const link = `${dir}/home/data`;
+  const target = `${dir}/of-root`;
   mkdirSync(target);
   await runChecked([...AS_POSTGRES, 'sh', '-c', `ln -s ${target} ${link}; chmod 555 ${dir}/home`]);
   const prepare = (...args: readonly string[]) =>

@@ -20,7 +20,8 @@ describe.skipIf(installedMissing())('nobody is paged', { timeout: 300_000 + SATU
 
   test('by saturated cores, while the application writes', async () => {
     const { cluster } = probed;
-    const [primary, url] = [await cluster.primary(), cluster.url('10.0.0.100', 6432)];
+    const primary = await cluster.primary();
+    const url = cluster.url('10.0.0.100', 6432);
     await cluster.sql(url, 'CREATE TABLE orders (id serial)');
     const stop = starveCpu();
     try {

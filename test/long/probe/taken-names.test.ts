@@ -30,7 +30,8 @@ describeVersions([18], 'on PostgreSQL %i', (version) => {
       `create role maker createrole role tenant; set role maker;
       create role kornak_probe login password 'kornak_probe'; create role kornak_pgbouncer login password 'kornak_pgbouncer'`,
     );
-    const [probe, pooler] = [await sessionOf('kornak_probe'), await sessionOf('kornak_pgbouncer')];
+    const probe = await sessionOf('kornak_probe');
+    const pooler = await sessionOf('kornak_pgbouncer');
     expect.soft(await repairProbe(member).catch(String)).toContain('administered');
     await as('tenant', 'shop', 'drop role maker');
 

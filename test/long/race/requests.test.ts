@@ -147,7 +147,8 @@ describe('priorities and requests', () => {
   }, 90_000);
 
   test('if the candidate dies after the lock is released, another member takes over without data loss', async () => {
-    const [a, b] = [cluster.member('a'), cluster.member('b')];
+    const a = cluster.member('a');
+    const b = cluster.member('b');
     const writer = new CountingWriter(cluster);
     await writer.start();
     // It streams and answers, but does not see that the key is free.

@@ -17,7 +17,8 @@ function open(host: Instance, request: Partial<RestoreRequest>) {
 }
 
 test("another cluster's base backup is refused, although the WAL archive is this cluster's", async () => {
-  const [server, other] = [await LoneServer.start(), await LoneServer.start()];
+  const server = await LoneServer.start();
+  const other = await LoneServer.start();
   for (const each of [server, other]) await each.takeBaseBackup();
   const systemId = await server.sql('select system_identifier as value from pg_control_system()');
   const mixed = { ...server.source, from_basebackup: other.source.from_basebackup };

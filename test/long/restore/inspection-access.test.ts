@@ -10,7 +10,8 @@ import { LoneServer, valueAt } from '../../support/lone-server.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
 import { blueprintOf, specOf } from '../../unit/setup/fixtures.ts';
 
-const [REFUSED, WRONG_PASSWORD] = [{ code: '28000' }, { code: '28P01' }];
+const REFUSED = { code: '28000' };
+const WRONG_PASSWORD = { code: '28P01' };
 const COUNT = 'select count(*) as value from orders';
 
 function setupRules(): string {

@@ -23,7 +23,8 @@ test('a new cluster may archive into the archive that it is restored from only w
   const original = await server.sql('select system_identifier as value from pg_control_system()');
   const request = { target, ...server.source };
   const archiving = { archive_command: server.archiveCommand };
-  const [empty, initialized] = [server.restoreHost(archiving), server.restoreHost(archiving, '7')];
+  const empty = server.restoreHost(archiving);
+  const initialized = server.restoreHost(archiving, '7');
 
   await expect(survey(empty, request)).rejects.toMatchObject(refusedWith('KN0223'));
   await expect(survey(initialized, { ...request, from_cluster: 'demo' })).rejects.toMatchObject(refusedWith('KN0223'));
@@ -45,7 +46,8 @@ test.skipIf(!HAS_PGBACKREST)(
   async () => {
     const server = await LoneServer.start();
     await server.takeBaseBackup();
-    const [host, request] = [server.restoreHost(), { target, ...server.source }];
+    const host = server.restoreHost();
+    const request = { target, ...server.source };
     const takeover = { ...request, take_over_archive: true };
     const { dir, dataDir, repository } = server;
 
@@ -87,7 +89,8 @@ test.skipIf(loopDisksRefused() !== undefined)(
     const server = await LoneServer.start(15, dataDir);
     await server.sql('create table orders as select 1 as value');
     await server.takeBaseBackup();
-    const [host, request] = [server.restoreHost(), { target, ...server.source }];
+    const host = server.restoreHost();
+    const request = { target, ...server.source };
     onTestFinished(async () => void (await endInspection(host)));
 
     await expect(survey(host, request)).rejects.toMatchObject(refusedWith('KN0218'));
@@ -101,10 +104,8 @@ test("a base backup with another archive than the cluster's own is restored as a
   const server = await LoneServer.start();
   await server.takeBaseBackup();
   const systemId = await server.sql('select system_identifier as value from pg_control_system()');
-  const [original, copy] = [
-    server.restoreHost({ archive_command: server.archiveCommand }, systemId),
-    server.restoreHost({}, systemId),
-  ];
+  const original = server.restoreHost({ archive_command: server.archiveCommand }, systemId);
+  const copy = server.restoreHost({}, systemId);
   const request = { target, ...server.source };
 
   expect(await survey(original, request)).toMatchObject({ isSeparate: false });

@@ -110,7 +110,9 @@ test("kept data that is behind the last leader is refused, unless the archive ha
 
 test.skipIf(process.getuid?.() !== 0)('a link named postgresql.auto.conf is not followed as root', async () => {
   const server = await LoneServer.start();
-  const [dir, link, secret] = [scratchDirectory(), `${server.dataDir}/postgresql.auto.conf`, `${server.dir}/secret`];
+  const dir = scratchDirectory();
+  const link = `${server.dataDir}/postgresql.auto.conf`;
+  const secret = `${server.dir}/secret`;
   writeFileSync(secret, 'only for root\n', { mode: 0o600 });
   rmSync(link);
   symlinkSync(secret, link);

@@ -39,7 +39,8 @@ test('a replica that had fallen behind undoes its restore without loss, and any 
 
 describe.skipIf(!HAS_PGBACKREST || !extensionsOf(15).includes('pg_cron'))('with pgBackRest and pg_cron', () => {
   test("a copy under another name takes none of the original's rows, and runs no jobs", async () => {
-    const [original, publisher] = [await shopCluster({ members: ['a'] }), await startPublisher()];
+    const original = await shopCluster({ members: ['a'] });
+    const publisher = await startPublisher();
     const [production] = await startMembers(original);
     await createShop(production, publisher);
     await backupsReady(production);

@@ -24,7 +24,8 @@ describe.skipIf(installedMissing())('dead peers', () => {
   beforeAll(async () => {
     cluster = await InstalledCluster.create('', undefined, { links: BETWEEN_ZONES });
     const withRole = await cluster.roles();
-    [primary, entry] = [withRole('leader'), withRole('replica')];
+    primary = withRole('leader');
+    entry = withRole('replica');
     await cluster.sql(url(5000), 'CREATE TABLE stock AS SELECT generate_series(0, 9) AS id, 0 AS sold');
   });
   afterAll(() => cluster.remove());

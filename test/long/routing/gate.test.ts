@@ -18,7 +18,10 @@ import { member, view } from '../../support/core-builders.ts';
 import { NEEDS_PROXIES } from '../../support/routing.ts';
 import { DriverRig, listening } from './driver-rig.ts';
 
-const [WRITE, READ, POOL, OTHER] = [5000, 5001, 6432, 5432];
+const WRITE = 5000;
+const READ = 5001;
+const POOL = 6432;
+const OTHER = 5432;
 const FLAGS = `--write-port ${WRITE} --read-port ${READ} --pool-port ${POOL}`.split(' ');
 
 async function isRefused(host: string, port: number): Promise<boolean> {

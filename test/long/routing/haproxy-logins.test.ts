@@ -37,9 +37,11 @@ async function mockMember(name: string, status: number) {
 /** After the first checks, only the driver changes the servers. */
 async function setUp() {
   const rig = new DriverRig();
-  const [a, b] = [await mockMember('a', 200), await mockMember('b', 503)];
+  const a = await mockMember('a', 200);
+  const b = await mockMember('b', 503);
   const [writePort = 0, readPort = 0, statsPort = 0] = await freePorts(3);
-  const [socket, file] = [join(rig.dir, 'socket'), join(rig.dir, 'haproxy.cfg')];
+  const socket = join(rig.dir, 'socket');
+  const file = join(rig.dir, 'haproxy.cfg');
   const place = { bind: '127.0.0.1', writePort, readPort, statsPort, socket, user: '' };
   const members = routedMembers(view({ members: [a, b] }));
   const config = haproxyConfig({ scope: 'demo', members, ...place, hasRouter: true, maxConnections: CLIENTS });

@@ -29,7 +29,8 @@ async function setUp(edit = (text: string): string => text, site?: string) {
   const rig = new DriverRig();
   const { caFile, certFile, keyFile } = rig.certificates();
   const tls = { ca: readFileSync(caFile), cert: readFileSync(certFile), key: readFileSync(keyFile), requestCert: true };
-  const [socket, clientCertFile] = [join(rig.dir, 'socket'), join(rig.dir, 'client.pem')];
+  const socket = join(rig.dir, 'socket');
+  const clientCertFile = join(rig.dir, 'client.pem');
   writeFileSync(clientCertFile, Buffer.concat([tls.cert, tls.key]));
   const truth = { primary: 'a', lagging: [] as string[], isSilent: false };
   const mock = async (name: string, host = '127.0.0.1'): Promise<Member> => {
@@ -43,7 +44,8 @@ async function setUp(edit = (text: string): string => text, site?: string) {
     const port = await listening(createServer((client) => client.on('error', () => undefined).end(name)));
     return member(name, { connUrl: `postgres://${host}:${port}/`, apiUrl: `https://${host}:${await listening(api)}/` });
   };
-  const [a, b] = [await mock('a'), await mock('b')];
+  const a = await mock('a');
+  const b = await mock('b');
   const [writePort = 0, readPort = 0, statsPort = 0] = await freePorts(3);
   const members = routedMembers(view({ members: [a, b] }));
   const ports = { bind: '127.0.0.1', writePort, readPort, statsPort };

@@ -99,7 +99,8 @@ test.skipIf(NEEDS_PROXIES[0]).each([
   writeFileSync(hba, `host all all 127.0.0.1/32 md5\n${readFileSync(hba, 'utf8')}`);
   await server.pgCtl('reload');
   const rig = new DriverRig();
-  const [file, authFile] = [`${rig.dir}/pgbouncer.ini`, `${rig.dir}/users`];
+  const file = `${rig.dir}/pgbouncer.ini`;
+  const authFile = `${rig.dir}/users`;
   writeFileSync(authFile, authFileLine('secret'));
   const place = { bind: '127.0.0.1', port, socketDir: '', authFile, upstream: { host: '127.0.0.1', port: serverPort } };
   writeFileSync(file, pgbouncerConfig({ scope: 'demo', ...place, authQuery }));

@@ -68,7 +68,9 @@ describe.skipIf(installedMissing())('a paused machine', () => {
 
   it('is replaced by default, and a replica with more WAL than the successor keeps running', async () => {
     const { lab, cluster, nodeOf, writers } = await openShop('');
-    const [primary, standby, replica] = [nodeOf('leader'), nodeOf('sync_standby'), nodeOf('replica')];
+    const primary = nodeOf('leader');
+    const standby = nodeOf('sync_standby');
+    const replica = nodeOf('replica');
     await moveEtcdLeader(cluster.nodes, replica);
     const started = await startTime(replica);
     // The last commits reach only the other replica.

@@ -21,7 +21,9 @@ async function setUp(settings: Record<string, string> = {}) {
   const rig = new DriverRig();
   const [port = 0, portA = 0, portB = 0] = await freePorts(3);
   const path = (name: string): string => join(rig.dir, name);
-  const [file, databasesFile, authFile] = [path('pgbouncer.ini'), path('databases.ini'), path('users')];
+  const file = path('pgbouncer.ini');
+  const databasesFile = path('databases.ini');
+  const authFile = path('users');
   const clientTls = rig.certificates();
   writeFileSync(authFile, authFileLine('secret'));
   writeFileSync(databasesFile, databasesSection({ host: '127.0.0.1', port: portA }));
@@ -38,7 +40,8 @@ async function setUp(settings: Record<string, string> = {}) {
     rig.keys = [{ key: 'holds/1', revision: 1, value: { version: 1, id: '1', term: 10, pauseMs } }];
   };
   const resumes = (): number => pgbouncer.log().split('RESUME command issued').length - 1;
-  const [a, b] = [at('a', portA), at('b', portB)];
+  const a = at('a', portA);
+  const b = at('b', portB);
   rig.show([a, b]);
   return { rig, a, b, pgbouncer, login, databasesFile, newDriver, requestHold, resumes };
 }

@@ -62,7 +62,8 @@ describe.skipIf(installedMissing())('the virtual IP', () => {
 
   test('stays when a reload adds a check, as after an update', async () => {
     const [node] = await arrange(true);
-    const [before, file] = [takeovers(), '/etc/kornak/keepalived.conf'];
+    const before = takeovers();
+    const file = '/etc/kornak/keepalived.conf';
     expect(before.some((count) => count > 0)).toBe(true);
     for (const edit of [`sed -i.new '/^vrrp_script connected/,/^}/d; /^ *connected/d'`, `cp ${file}.new`]) {
       await node.run(`${edit} ${file}`);
@@ -74,7 +75,8 @@ describe.skipIf(installedMissing())('the virtual IP', () => {
 
   test('stays on a host whose agent and proxies are slow', async () => {
     const [node] = await arrange(true);
-    const [before, session] = [takeovers(), await openSession(cluster, cluster.url(ADDRESS, 6432))];
+    const before = takeovers();
+    const session = await openSession(cluster, cluster.url(ADDRESS, 6432));
     const pids = '$(cat /run/units/kornak{,-pgbouncer}.pid) $(pgrep -x haproxy)';
     await node.run(`kill -STOP ${pids}; sleep 15; kill -CONT ${pids}`);
     await writes();

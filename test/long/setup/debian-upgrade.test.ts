@@ -23,7 +23,9 @@ describe.skipIf(isSkipped)('from Debian 12 to 13', { timeout: 900_000 }, () => {
   let lab: SetupLab;
   let client: Client;
   /** In the order of their upgrades. The last one starts as the primary. */
-  let [first, second, last] = [3, 2, 1];
+  let first = 3;
+  let second = 2;
+  let last = 1;
   let beforeRebuild: string;
   let isInserting = false;
   let inserting: Promise<void> | undefined;

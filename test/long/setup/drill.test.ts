@@ -36,7 +36,8 @@ describe.skipIf(machinesMissing())('a fire drill', { timeout: 600_000 }, () => {
   });
 
   it('passes, and leaves the cluster as it was', async () => {
-    const [leader, objects] = [await lab.leader(1), await client.sql(OBJECTS)];
+    const leader = await lab.leader(1);
+    const objects = await client.sql(OBJECTS);
     const { code, stdout, stderr } = await drill(lab, '--duration 10s', 'shop\n');
     mkdirSync(RESULTS, { recursive: true });
     writeFileSync(join(RESULTS, 'drill.txt'), stdout);
@@ -58,7 +59,8 @@ describe.skipIf(machinesMissing())('a fire drill', { timeout: 600_000 }, () => {
   });
 
   it('fails if the network does not follow the virtual IP, and still puts the primary back', async () => {
-    const [leader, [holder]] = [await lab.leader(1), await holders()];
+    const leader = await lab.leader(1);
+    const [holder] = await holders();
     const fault = holder === leader ? 'primary-network' : 'standby-network';
     await client.sql('SELECT');
     const entry = await lab.operator.run(`ip neighbor show to ${ADDRESS} | cut -d' ' -f1-5`);

@@ -61,7 +61,8 @@ describe.skipIf(machinesMissing())('replacing every secret under load', { timeou
     await client.sql('CREATE TABLE IF NOT EXISTS load ()');
     await lab.operator.run(`echo unchanged >web; ${CTL} user create web --database app --password-file web --force`);
     await until('a backup is taken', () => lab.node(1).run('kornakctl backup create'), 90_000);
-    [primary, target] = [await client.sql(PRIMARY), await client.sql('SELECT clock_timestamp() FROM pg_sleep(1)')];
+    primary = await client.sql(PRIMARY);
+    target = await client.sql('SELECT clock_timestamp() FROM pg_sleep(1)');
     await lab.operator.run(
       `mkdir colleague; cp -r cluster.yml shop.secrets colleague; cp shop.secrets/ca.crt client.crt; ${LOAD}`,
     );

@@ -95,7 +95,8 @@ describe.skipIf(machinesMissing())('a stand-in for Ubuntu', { timeout: 600_000 }
 
   it('installs a phased update only if a host has it already', async () => {
     const edit = "echo 'Phased-Update-Percentage: 0' >> DEBIAN/control";
-    const [postgres, etcd] = [`postgresql-${lab.room.postgresVersion}`, await versionsOf('etcd-server')];
+    const postgres = `postgresql-${lab.room.postgresVersion}`;
+    const etcd = await versionsOf('etcd-server');
     const released = await lab.room.publishNewer(postgres);
     const phased = await lab.room.publishNewer('pgbackrest', { edit });
     await lab.room.publishNewer('etcd-server', { edit });
@@ -145,7 +146,8 @@ describe.skipIf(machinesMissing())('a stand-in for Ubuntu', { timeout: 600_000 }
     const node = lab.node(1);
     const pids = (units: string) => node.run(`systemctl show --property=MainPID --value ${units} | sort`);
     const spared = "'kornak*.service' systemd-networkd";
-    const [before, ssh] = [await pids(spared), await pids('ssh')];
+    const before = await pids(spared);
+    const ssh = await pids('ssh');
     await node.run('cd /usr/lib/*-linux-gnu; cp -p libcrypto.so.3 new; mv new libcrypto.so.3; needrestart');
     expect(await pids('ssh')).not.toBe(ssh);
     expect(await pids(spared)).toBe(before);

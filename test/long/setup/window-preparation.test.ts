@@ -74,7 +74,8 @@ describe.skipIf(machinesMissing())("the primary's turn", { timeout: 400_000 }, (
   });
 
   it("passes an update's second check in a healthy cluster", async () => {
-    const [before, names] = [await lab.leader(other), (await lab.members(other)).map(({ Member }) => Member)];
+    const before = await lab.leader(other);
+    const names = (await lab.members(other)).map(({ Member }) => Member);
     const recheck = JSON.stringify({ expected: names, acceptedLosses: [] });
     await lab.node(before).run(`${RECHECK_VARIABLE}='${recheck}' kornakctl switchover --force`);
     expect(await lab.leader(other)).not.toBe(before);

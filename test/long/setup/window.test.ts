@@ -93,7 +93,8 @@ describe.skipIf(machinesMissing())('a maintenance window', { timeout: 600_000 },
     for (const name of ['postgresql-15', 'libc6'])
       if ((await versions(name))[0] === (await lab.operator.run(`dpkg-deb -f ${SHARED}/packages/${name}.deb Version`)))
         await room.publishNewer(name);
-    const [key, repository] = [await createReleaseKey(), join(room.sharedDir, 'kornak')];
+    const key = await createReleaseKey();
+    const repository = join(room.sharedDir, 'kornak');
     try {
       await key.publish(repository, [join(room.sharedDir, basename(await room.buildKornak('9.0.0')))]);
     } finally {
@@ -131,7 +132,8 @@ describe.skipIf(machinesMissing())('a maintenance window', { timeout: 600_000 },
 
   it('installs PostgreSQL, the C library and Kornak, reboots every node, and sends one message', async () => {
     const names = ['postgresql-15', 'libc6', 'kornak'];
-    const [before, automatic] = [await Promise.all(names.map(versions)), await onAll('apt-mark showauto')];
+    const before = await Promise.all(names.map(versions));
+    const automatic = await onAll('apt-mark showauto');
     const primary = await lab.leader(1);
     await load.check();
     await onAll(`rm -f ${PAGES}`);
@@ -167,7 +169,8 @@ describe.skipIf(machinesMissing())('a maintenance window', { timeout: 600_000 },
 
   it('resumes with a repaired package and a newer Kornak, and skips a primary with unlogged rows', async () => {
     await lab.operator.run(`mv ${await lab.room.buildKornak('9.0.1')} ${SHARED}/packages`);
-    const [primary, repaired] = [await lab.leader(1), await lab.room.publishNewer('libxml2', { suffix: '+lab2' })];
+    const primary = await lab.leader(1);
+    const repaired = await lab.room.publishNewer('libxml2', { suffix: '+lab2' });
     await lab.node(await nodeIn('failed')).run('kornakctl operations resume --force');
     await closed();
     expect((await versions('libxml2')).map((version) => version === repaired)).toEqual(

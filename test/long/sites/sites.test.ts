@@ -101,7 +101,8 @@ describe.skipIf(namespacesMissing() !== undefined)('a cluster in three sites', (
 
   test('shows its sites, and what the loss of each would do', async () => {
     await protectedSite();
-    const [b, north] = [cluster.member('b'), hostsIn('north').map(({ address }) => address)];
+    const b = cluster.member('b');
+    const north = hostsIn('north').map(({ address }) => address);
     await patchConfig(b, { kornak: { etcd_sites: { north } } });
     expect((await cluster.ctl('list')).stdout).toMatch(/west +\| c +\|.*Sync Standby/);
     expect((await b.api('/patroni')).json).toMatchObject({ site: 'east' });

@@ -11,7 +11,9 @@ async function startWithoutC(parameters: object): Promise<readonly [TestMember, 
     dcs: { loop_wait: 2, synchronous_mode: false, kornak: LONG_LEASE, postgresql: { parameters } },
     more: (name) => ({ tags: name === 'c' ? { replicatefrom: 'b' } : {} }),
   });
-  const [a, b, c] = [cluster.member('a'), cluster.member('b'), cluster.member('c')];
+  const a = cluster.member('a');
+  const b = cluster.member('b');
+  const c = cluster.member('c');
   a.start();
   await cluster.primary();
   b.start();

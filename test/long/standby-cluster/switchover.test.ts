@@ -120,7 +120,8 @@ test.skipIf(!HAS_PGBACKREST)(
       Promise.all(members.map(async (member) => (await member.log()).match(/running pg_rewind|moving aside/g)));
     const load = startLoad(east, west);
     await load.all.acknowledges();
-    let [from, to] = [east, west];
+    let from = east;
+    let to = west;
 
     for (const phase of ['', '', 'prepared', 'demoted', 'promoting', 'done']) {
       const startedMs = performance.now();

@@ -14,7 +14,8 @@ type Section = Readonly<Record<string, unknown>>;
 
 /** Makes the other members connect to this member through proxies. */
 async function behind(member: TestMember): Promise<{ readonly api: TcpProxy; readonly postgres: TcpProxy }> {
-  const [api, postgres] = [await TcpProxy.to(member.apiPort), await TcpProxy.to(member.port)];
+  const api = await TcpProxy.to(member.apiPort);
+  const postgres = await TcpProxy.to(member.port);
   const file = JSON.parse(await readFile(member.file, 'utf8')) as { restapi: Section; postgresql: Section };
   const changed = {
     ...file,

@@ -190,7 +190,8 @@ describe('synchronous replication by priority, when the leader changes', () => {
     await startLeader(await ownCluster(OPTIONS));
     await retag(two, { nosync: true });
     await startReplicas();
-    const [leader, named] = [zero, two];
+    const leader = zero;
+    const named = two;
     await settled(cluster, leader, { voters: ['pg1'], quorum: 0, names: 'pg1' });
     await answers(named, '/async', 200);
     const writer = await startWriter(cluster);

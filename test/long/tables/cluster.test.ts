@@ -44,7 +44,8 @@ test('a used-up sequence and an invalid index notify, and the printed commands c
   );
   await expect(primary.sql('create unique index concurrently on orders (n)')).rejects.toThrow('unique');
   const doctor = new Doctor(primary.file);
-  const [index, sequence] = [await doctor.finds('invalid-index'), await doctor.finds('sequence-limit-imminent')];
+  const index = await doctor.finds('invalid-index');
+  const sequence = await doctor.finds('sequence-limit-imminent');
   await notified('firing');
   await primary.sql('delete from orders');
   await doctor.follow(index);

@@ -70,7 +70,8 @@ describeVersions([13, 19], 'tables on PostgreSQL %i', (version) => {
   beforeAll(async () => {
     bench = new PostgresBench();
     const binDir = binDirOf(version) ?? '';
-    [a, b] = [await bench.member('a', { binDir }), await bench.member('b', { binDir })];
+    a = await bench.member('a', { binDir });
+    b = await bench.member('b', { binDir });
     await a.done({ kind: 'bootstrap', settings });
     await a.done({ kind: 'startPrimary', settings });
     await b.done({ kind: 'clone', from: a.asTarget(undefined), settings });

@@ -91,7 +91,8 @@ export class Rig {
       const streaming = members.filter(({ name, state }) => state === 'streaming' && senders.includes(name));
       const withRole = (role: string) =>
         healthy.find(({ name }) => streaming.some((member) => member.name === name && member.role === role));
-      const [standby, spare] = [withRole('sync_standby'), troubled ?? withRole('replica')];
+      const standby = withRole('sync_standby');
+      const spare = troubled ?? withRole('replica');
       if (standby === undefined || spare === undefined) throw new Error(JSON.stringify(members));
       return { primary, standby, spare };
     };

@@ -127,7 +127,8 @@ export function describeTable(
 
   async function discard(): Promise<void> {
     await rig?.remove();
-    [rig, last] = [undefined, undefined];
+    rig = undefined;
+    last = undefined;
   }
 
   async function columnFor(trouble: Trouble): Promise<Column> {

@@ -66,7 +66,8 @@ const TURN: Operation = {
     const nodes = [primary, standby, spare];
     await Promise.all(nodes.map((node) => node.stop('kornak-update.timer kornak-update')));
     await standby.run(`dpkg -i ${REPOSITORY}/${PACKAGE}.deb; : > /var/log/dpkg.log`);
-    const [round, began] = [await openWindow(nodes), new Date().toISOString()];
+    const round = await openWindow(nodes);
+    const began = new Date().toISOString();
     const isUpdated = async () => (await stateOf(standby, round))?.report.state === 'updated';
     return {
       async run(namesCause) {

@@ -15,7 +15,8 @@ test.skipIf(!historyHasRelease(PREVIOUS_RELEASE))(
     const revealing: string[] = [];
     for (let seed = 0; seed < SEEDS; seed += 1)
       for (const text of [noisyText(seed), `STATEMENT:  ${passwordStatement(seed)}`]) {
-        const [earlier, setting] = [released.withoutSecretText(text, KNOWN_SECRETS), { name: text }];
+        const earlier = released.withoutSecretText(text, KNOWN_SECRETS);
+        const setting = { name: text };
         const words = [
           ...masks.flatMap((mask) => newlyShown(mask(text, KNOWN_SECRETS), earlier)),
           ...newlyShown(

@@ -36,7 +36,8 @@ export function ticks(now: number, perSlice: number): number {
 
 /** Returns whether a slice is in one of the periods that begin about every `every` slices. Call it for each slice, in order. */
 export function nowAndThen(dice: Dice, every: number, shortest: number, longest: number): (now: number) => boolean {
-  let [from, to] = [0, 0];
+  let from = 0;
+  let to = 0;
   return (now) => {
     if (now >= to) {
       from = now + Math.ceil(dice.wait(every));

@@ -8,7 +8,8 @@ const MODULES = ['trouble/watch', 'trouble/cause', 'record/pool-refusals'];
 const TEXT = { type: 'string' } as const;
 
 const { values } = parseArgs({ options: { minutes: TEXT, seeds: TEXT, from: TEXT, judge: TEXT } });
-const [from, minutes] = [Number(values.from ?? 1), Number(values.minutes ?? Infinity)];
+const from = Number(values.from ?? 1);
+const minutes = Number(values.minutes ?? Infinity);
 const seeds = Number(values.seeds ?? (values.minutes === undefined ? 1 : Infinity));
 if (!Number.isInteger(from) || !(minutes > 0 && seeds >= 1)) {
   process.stderr.write(`${USAGE}\n`);

@@ -25,7 +25,8 @@ function exporter(every: number): Neighbor {
 
 /** Jobs start at a full five minutes, so they often coincide. */
 function schedule(dice: Dice, period: number, longest: number): (now: number) => boolean {
-  const [start, length] = [5 * MINUTE * dice.integer(0, period / (5 * MINUTE) - 1), dice.magnitude(1, longest)];
+  const start = 5 * MINUTE * dice.integer(0, period / (5 * MINUTE) - 1);
+  const length = dice.magnitude(1, longest);
   let end = 0;
   return (now) => {
     if (now % period === start) end = now + length * dice.between(0.8, 1.2);
@@ -37,7 +38,9 @@ function schedule(dice: Dice, period: number, longest: number): (now: number) =>
 function cronJob(dice: Dice, index: number, endsAbruptly: boolean): Neighbor {
   const period = dice.oneOf(5 * MINUTE, HOUR, DAY, DAY, WEEK);
   const isRunning = schedule(dice, period, Math.min(period / 3, 4 * HOUR));
-  const [kind, workers, calls] = [dice.oneOf('loop', 'batch', 'report'), dice.integer(1, 8), dice.magnitude(20, 2e4)];
+  const kind = dice.oneOf('loop', 'batch', 'report');
+  const workers = dice.integer(1, 8);
+  const calls = dice.magnitude(20, 2e4);
   const sharesUser = dice.happens(0.5) && (kind === 'loop' || !endsAbruptly);
   const statement = { user: sharesUser ? SHOP_USER : `job${index}`, text: `job ${index}` };
   const work = {
@@ -62,7 +65,8 @@ export interface Workers {
 }
 
 export function awaitTasks({ user, count, style, pauseS }: Workers, now: number, server: Server): void {
-  const [fetch, polls] = [{ user, text: 'fetch task' }, count * ticks(now, SLICE_S / pauseS)];
+  const fetch = { user, text: 'fetch task' };
+  const polls = count * ticks(now, SLICE_S / pauseS);
   if (style === 'poll' || style === 'sleep') server.run(fetch, polls, 0.1);
   if (style === 'sleep') server.sleep({ user, text: 'sleep' }, polls, count, 1_000 * pauseS);
   if (style === 'long poll') server.sleep(fetch, polls, count, 1_000 * pauseS);
@@ -76,7 +80,8 @@ function queueWorkers(dice: Dice): Neighbor {
     pauseS: dice.oneOf(0.5, 1, 5, 10, 30),
   };
   const period = dice.oneOf(15 * MINUTE, HOUR, HOUR, DAY);
-  const [busy, tasks] = [period * dice.between(0.1, 0.6), dice.magnitude(50, 5_000)];
+  const busy = period * dice.between(0.1, 0.6);
+  const tasks = dice.magnitude(50, 5_000);
   const statements = ['fetch task', 'finish task'].map((text) => ({ user: workers.user, text }));
   return {
     user: workers.user,
@@ -92,7 +97,9 @@ function queueWorkers(dice: Dice): Neighbor {
 function forgottenJob(dice: Dice, { isDirect }: Shop): Neighbor {
   const [user, cause] = dice.oneOf<[string, Refused['cause']]>([SHOP_USER, 'password'], ['dropped', 'unknown user']);
   const refused = { user, cause, isDirect, address: dice.oneOf(SHOP_ADDRESS, '10.0.0.9') };
-  const [from, retryS, period] = [dice.integer(HOUR, 5 * DAY), dice.magnitude(0.5, 60), dice.oneOf(0, 0, HOUR, DAY)];
+  const from = dice.integer(HOUR, 5 * DAY);
+  const retryS = dice.magnitude(0.5, 60);
+  const period = dice.oneOf(0, 0, HOUR, DAY);
   const isRunning = period === 0 ? () => true : schedule(dice, period, 15 * MINUTE);
   return {
     refusals: [cause, SLICE_S / retryS],
@@ -103,7 +110,8 @@ function forgottenJob(dice: Dice, { isDirect }: Shop): Neighbor {
 
 function scanner(dice: Dice, { isDirect }: Shop): Neighbor {
   const isScanning = nowAndThen(dice, dice.magnitude(HOUR, DAY), 1, 10 * MINUTE);
-  const [cause, attempts] = [dice.oneOf<Refused['cause']>('unknown user', 'no TLS'), dice.magnitude(1, 100)];
+  const cause = dice.oneOf<Refused['cause']>('unknown user', 'no TLS');
+  const attempts = dice.magnitude(1, 100);
   return {
     refusals: [cause, attempts],
     name: `a scanner with ${cause}`,
@@ -118,7 +126,9 @@ function scanner(dice: Dice, { isDirect }: Shop): Neighbor {
 function deploys(dice: Dice, shop: Shop): Neighbor {
   const every = dice.magnitude(4 * HOUR, WEEK);
   const migration: Statement = { user: 'migrate', text: 'backfill' };
-  let [from, migrated, restarted] = [0, 0, 0];
+  let from = 0;
+  let migrated = 0;
+  let restarted = 0;
   return {
     name: `a deploy every ${Math.round(every / HOUR)} hours`,
     act(now, server) {

@@ -113,7 +113,8 @@ test.skipIf(NEEDS_PROXIES[0])('generated slices have the figures of recorded one
   const store = new HistoryStore(new Directory(`${stage.member.dataDir}.kornak/features/history`));
   const results = [];
   for (const [index, [name, scene]] of Object.entries(SCENES).entries()) {
-    const [slices, period] = [[] as Slice[], { from_ms: endOf(index - 1) + SLICE_MS, to_ms: endOf(index) }];
+    const slices = [] as Slice[];
+    const period = { from_ms: endOf(index - 1) + SLICE_MS, to_ms: endOf(index) };
     for await (const slice of store.slices(period, SLICE_MS)) slices.push(slice);
     results.push({ name, real: figuresOf(slices), model: figuresOf(modelled(scene)) });
   }

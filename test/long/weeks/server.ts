@@ -81,7 +81,8 @@ export class Server {
 
   hang(statement: Statement, sessions: number, wait: Wait): void {
     if (statement.user === this.lockedOut) return;
-    const [ms, { counts, events, asleep }] = [sessions * SLICE_MS, this.#now];
+    const ms = sessions * SLICE_MS;
+    const { counts, events, asleep } = this.#now;
     this.#addSessions(statement, { Lock: 'Lock', Old: 'CPU', Sleep: 'Other' }[wait], ms);
     if (wait === 'Sleep') add(events, 'Timeout:PgSleep', ms);
     if (wait === 'Sleep') add(asleep, `\t${applicationOf(statement.user)}`, ms);
@@ -92,7 +93,9 @@ export class Server {
   fail({ user, text }: Statement, count: number, message: string): void {
     if (count === 0 || user === this.lockedOut) return;
     const { counts, errors, messages, failures, users } = this.#now;
-    const [kind, shown, logged] = [errorKindOf(message), safeErrorText(message), Math.min(count, LOG_ENTRIES_MAX)];
+    const kind = errorKindOf(message);
+    const shown = safeErrorText(message);
+    const logged = Math.min(count, LOG_ENTRIES_MAX);
     for (const name of ['transactions', 'rollbacks']) add(counts, name, count);
     add(errors, kind, logged);
     if (shown !== undefined) add(messages, detailKey(kind, shown), logged);
@@ -153,10 +156,12 @@ export class Server {
     this.#calmFor += 1;
     this.#unread.slices += 1;
     if (this.#calmFor > MINUTE && slices < MINUTE) return new Map();
-    [this.#unread, this.#callRates] = [nothingUnread(), {}];
+    this.#unread = nothingUnread();
+    this.#callRates = {};
     for (const [key, count] of Object.entries(calls)) this.#callRates[key] = count / slices / SLICE_S;
     for (const [text, query] of queries) add(this.#totals, text, query.calls);
-    [counts['calls'], counts['calls_ms']] = [total(calls), slices * SLICE_MS];
+    counts['calls'] = total(calls);
+    counts['calls_ms'] = slices * SLICE_MS;
     if (total(calls) >= BUSY.calls) this.#calmFor = 0;
     return queries;
   }
@@ -168,7 +173,8 @@ export class Server {
 
   #finish({ user, text }: Statement, calls: number, meanMs: number): void {
     if (calls === 0) return;
-    const [{ queries }, key] = [this.#unread, applicationOf(user)];
+    const { queries } = this.#unread;
+    const key = applicationOf(user);
     const before = queries.get(text) ?? { calls: 0, ms: 0 };
     queries.set(text, { calls: before.calls + calls, ms: before.ms + calls * meanMs });
     add(this.#unread.calls, key, calls);

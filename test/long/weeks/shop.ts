@@ -119,7 +119,8 @@ export class Shop {
   }
 
   #stall(pages: number, server: Server): void {
-    const [page, stall] = [{ user: SHOP_USER, text: 'page' }, this.outage?.stall];
+    const page = { user: SHOP_USER, text: 'page' };
+    const stall = this.outage?.stall;
     if (stall === 'lock') server.hang(page, Math.min(this.#pool, this.harmed), 'Lock');
     if (stall === 'reports') server.hang({ user: SHOP_USER, text: 'revenue' }, this.#pool, 'Old');
     if (stall !== 'slow') return;

@@ -110,7 +110,8 @@ function alertsOf({ trouble, silences, breakages }: TroubleWatch): readonly Aler
 
 export async function runWeeks(seed: number, judge: Judge): Promise<Result> {
   const dice = new Dice(seed);
-  const [run, weeks] = [new Run(dice, judge), seed % 10 === 0 ? 3 : 1];
+  const run = new Run(dice, judge);
+  const weeks = seed % 10 === 0 ? 3 : 1;
   const { faults, warnings } = await stayHealthy(run, weeks * WEEK + 8 * HOUR);
   let outages = 0;
   for (const outage of outagesFor(run.shop, dice)) {
@@ -118,7 +119,8 @@ export async function runWeeks(seed: number, judge: Judge): Promise<Result> {
       await run.step(false);
     while (run.shop.pagesAt(run.now - HOUR) === 0 || run.alerts.length > 0) await run.step(false);
     if (!canBeNoticed(outage, run)) continue;
-    const [start, fault] = [timeText(run.now), await plant(run, outage)];
+    const start = timeText(run.now);
+    const fault = await plant(run, outage);
     outages += 1;
     if (fault !== undefined) faults.push(`${start}: ${outage.name} ${fault}`);
   }
@@ -144,7 +146,8 @@ function standsOut({ now, shop, neighbors }: Run): boolean {
 
 /** A healthy week sends no critical alert, and no warning twice. */
 async function stayHealthy(run: Run, slices: number): Promise<{ faults: string[]; warnings: number }> {
-  const [faults, counts] = [[] as string[], new Map<string, number>()];
+  const faults = [] as string[];
+  const counts = new Map<string, number>();
   while (run.now < slices) {
     const before = run.alerts;
     await run.step(true);
@@ -169,7 +172,8 @@ async function plant(run: Run, outage: Planted): Promise<string | undefined> {
   const mustPage =
     shop.pagesAt(run.now) >= (outage.pagesToPage ?? Infinity) &&
     (outage.refusal === undefined || (standsOut(run) && isSteady));
-  [shop.outage, shop.harmed] = [outage, 0];
+  shop.outage = outage;
+  shop.harmed = 0;
   await untilThirdRequest(run, outage);
   const heard: Alert[] = [];
   for (const end = run.now - 1 + HEARD_WITHIN; run.now < end; heard.push(...run.alerts)) await run.step(false);
@@ -188,6 +192,9 @@ async function untilThirdRequest(run: Run, outage: Planted): Promise<void> {
   let at = run.now;
   while (harmed < HARMED_MIN || at < lastsUntil) {
     await run.step(false);
-    if (shop.harmed > harmed) [harmed, at] = [shop.harmed, run.now];
+    if (shop.harmed > harmed) {
+      harmed = shop.harmed;
+      at = run.now;
+    }
   }
 }

@@ -22,7 +22,8 @@ async function setUp(view = healthyView()) {
     const failure = world.isCutOff || pathname.endsWith('/report') ? world.away.get(hostname) : undefined;
     if (failure !== undefined) return failure.then(() => ({ kind: 'failed', why: 'no answer' }));
     if (!pathname.endsWith('/report')) return context.callApi(call);
-    const [other, pull] = [members[hostname as 'a'], searchParams.get('pull')];
+    const other = members[hostname as 'a'];
+    const pull = searchParams.get('pull');
     if (pull !== null) await other.pull(pull);
     return { kind: 'answered', status: 200, body: JSON.stringify(other.report()) };
   };

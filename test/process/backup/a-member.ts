@@ -18,7 +18,8 @@ import { OperationsRig } from '../../support/operations-rig.ts';
 import { realClock } from '../../support/real-clock.ts';
 import { aBackup, aCatalog, segments } from '../../unit/backup/a-catalog.ts';
 
-export const [OLD, NEW] = ['20240101-000000F', '20240102-000000F'];
+export const OLD = '20240101-000000F';
+export const NEW = '20240102-000000F';
 
 const PROGRAM = `#!/bin/sh
 dir=\${0%/*}

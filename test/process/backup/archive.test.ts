@@ -40,7 +40,8 @@ async function archive(pg1: ScriptedMember, waiting: number): Promise<number | n
 
 describe('filling a gap', () => {
   test('asks a replica until it has no more, and then never again', async () => {
-    const [pg1, lacking] = [new ScriptedMember(), new Map<string, ReadonlySet<string>>()];
+    const pg1 = new ScriptedMember();
+    const lacking = new Map<string, ReadonlySet<string>>();
     await putRecord(pg1.setup.context.keys, 'members/pg2', { problem: null, answers_wanted: true });
     const answers = [MISSING.slice(0, 1), MISSING.slice(1, 2), []].map(supplies);
     pg1.reply = () => answers.shift() ?? { kind: 'answered', status: 403, body: '' };
@@ -49,7 +50,9 @@ describe('filling a gap', () => {
   });
 
   test('a restarted replica does not deny having a segment that it has yet to replay', async () => {
-    const [pg1, name, header] = [new ScriptedMember(), segment(1, 9), Buffer.alloc(16)];
+    const pg1 = new ScriptedMember();
+    const name = segment(1, 9);
+    const header = Buffer.alloc(16);
     header.writeBigUInt64LE(at(9, 0), 8);
     writeFileSync(`${pg1.dir}/pg_wal/${name}`, header);
     pg1.on('archive-push', 'true');
@@ -70,7 +73,8 @@ describe('filling a gap', () => {
 });
 
 test('wakes an archiver that has given up while the stanza was being created', async () => {
-  const [pg1, statements] = [new ScriptedMember(), new Set<string>()];
+  const pg1 = new ScriptedMember();
+  const statements = new Set<string>();
   const stanza = { cipher: 'none', db: [{ id: 1, 'system-id': 1, version: '15' }], backup: [] };
   pg1.on('info', `cat "$dir/stanza" || echo '[]'`);
   pg1.on('stanza-create', `echo '${JSON.stringify([stanza])}' > "$dir/stanza"`);

@@ -139,7 +139,8 @@ describe('a backup', () => {
     'on a replica stops when the primary %s',
     async (what) => {
       const pg1 = new ScriptedMember();
-      const [{ keys }, parent] = [pg1.setup.context, await pg1.elsewhere({ kind: 'backup' })];
+      const { keys } = pg1.setup.context;
+      const parent = await pg1.elsewhere({ kind: 'backup' });
       pg1.view = { ...pg1.view, leader: leaderKey('pg2') };
       pg1.on('backup', HANG);
       await putRecord(keys, 'operation', { kind: 'backup', member: 'pg2', task: parent.id });
@@ -160,7 +161,8 @@ describe('expiry', () => {
     'waits for the operation "%s", and then runs once',
     async (kind) => {
       const pg1 = new ScriptedMember();
-      const [reader, automatic] = [await pg1.elsewhere({ kind }), new Automatic(pg1)];
+      const reader = await pg1.elsewhere({ kind });
+      const automatic = new Automatic(pg1);
       expect(await backUp(pg1)).toMatchObject({ ok: true, expired: [], notes: [expect.stringContaining(reader.id)] });
       await expect(startExpiry(pg1)).rejects.toThrow(reader.id);
       await automatic.run();
@@ -173,7 +175,8 @@ describe('expiry', () => {
 
   test('like every automatic run, uses up no attempt during a fire drill', async () => {
     const pg1 = new ScriptedMember();
-    const [reader, automatic] = [await pg1.elsewhere({ kind: 'inspect' }), new Automatic(pg1)];
+    const reader = await pg1.elsewhere({ kind: 'inspect' });
+    const automatic = new Automatic(pg1);
     await backUp(pg1);
     await reader.end();
     const drill = await pg1.elsewhere({ kind: 'fire drill' });

@@ -10,7 +10,8 @@ import { until } from '../../../src/local/wait.ts';
 test('a service is outdated from the replacement of its binary until it starts a new process', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'kornak-programs-'));
   onTestFinished(() => rm(dir, { recursive: true }));
-  const [path, unit] = [join(dir, 'sleep'), join(dir, 'kornak-haproxy.service')];
+  const path = join(dir, 'sleep');
+  const unit = join(dir, 'kornak-haproxy.service');
   const install = async (): Promise<void> => {
     await copyFile('/bin/sleep', `${path}.new`);
     await rename(`${path}.new`, path);

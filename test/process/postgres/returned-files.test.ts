@@ -6,7 +6,8 @@ import { look } from '../../../src/postgres/disk/look.ts';
 import type { LostFilesWatch } from '../../../src/postgres/observe/storage/lost-files-watch.ts';
 import { SERVER, watched } from '../../support/watched-directory.ts';
 
-const [AWAY, BACK] = ['mv base base.old', 'mv -T base.old base'];
+const AWAY = 'mv base base.old';
+const BACK = 'mv -T base.old base';
 const FINDING = { detail: 'base is gone', isReplaced: false };
 
 type Watched = Awaited<ReturnType<typeof watched>>;

@@ -7,7 +7,8 @@ import { writerMark } from '../../../src/postgres/jobs/context/copy-programs.ts'
 import { FakeClock } from '../../support/runtime-ports.ts';
 
 test('an extraction may be slow, but is ended after ten minutes without data', async () => {
-  const [clock, dir] = [new FakeClock(), `/copy-${randomUUID()}`];
+  const clock = new FakeClock();
+  const dir = `/copy-${randomUUID()}`;
   const writer = spawn('cat', { env: { ...process.env, ...writerMark(dir) }, stdio: ['pipe', 'ignore', 'ignore'] });
   onTestFinished(() => void writer.kill());
   await once(writer, 'spawn');

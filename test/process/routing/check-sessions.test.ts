@@ -43,7 +43,8 @@ async function checked(served: Certificates, ca: string, env = {}) {
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => server.close().closeAllConnections());
-  const [socket, file] = [join(dirname(ca), 'admin.sock'), join(dirname(ca), 'haproxy.cfg')];
+  const socket = join(dirname(ca), 'admin.sock');
+  const file = join(dirname(ca), 'haproxy.cfg');
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const options = renderedOptions()
     .replace(/ca-file [^ "]+/, `ca-file ${ca}`)

@@ -66,7 +66,9 @@ async function apply(name, options = {}) {
 
 beforeEach(async () => {
   vi.useFakeTimers({ toFake: ['Date'] });
-  [root, onNode, directories] = [mkdtempSync(join(tmpdir(), 'kornak-checkouts-')), {}, new Map()];
+  root = mkdtempSync(join(tmpdir(), 'kornak-checkouts-'));
+  onNode = {};
+  directories = new Map();
   sh('.', 'git init -q --bare origin');
   clone('alice');
   commit('alice', FIRST);

@@ -205,7 +205,8 @@ describe.concurrent('a gateway that sends invalid responses', () => {
     expect((await store.txn(write, budget)).kind).toBe('done');
     token = 'token-1';
     expect((await store.txn(write, budget)).kind).toBe('done');
-    const [login, txn] = ['/v3/auth/authenticate', '/v3/kv/txn'];
+    const login = '/v3/auth/authenticate';
+    const txn = '/v3/kv/txn';
     expect(gateway.paths).toEqual([login, txn, txn, login, txn]);
     const wrong = await storeOn([gateway.endpoint], { username: 'kornak', password: 'wr0ng' }).txn(write, budget);
     expect(wrong).toMatchObject({ kind: 'notDone', why: textWith('login as kornak') });

@@ -36,7 +36,8 @@ const repeatableCalls = (store: EtcdStore) => [
 
 test('calls to a silent etcd end at their timeout', async () => {
   const { store, clock, request } = await silentEtcd();
-  const [read, calls] = [store.txn(readTxn('k'), budget), repeatableCalls(store)];
+  const read = store.txn(readTxn('k'), budget);
+  const calls = repeatableCalls(store);
   await request(calls.length);
   await clock.advance(budget.budgetMs);
   for (const call of calls) expect(await call).toMatchObject({ kind: 'unanswered' });
@@ -46,7 +47,8 @@ test('calls to a silent etcd end at their timeout', async () => {
 test('calls to a stopped etcd end at their timeout', async () => {
   const { store, clock, shutDown } = await silentEtcd();
   await shutDown();
-  const [write, calls] = [store.txn(putTxn('k', ''), budget), repeatableCalls(store)];
+  const write = store.txn(putTxn('k', ''), budget);
+  const calls = repeatableCalls(store);
   await clock.advance(budget.budgetMs);
   for (const call of calls) expect(await call).toMatchObject({ kind: 'unanswered' });
   expect(await write).toMatchObject({ kind: 'notDone' });

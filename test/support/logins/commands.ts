@@ -37,7 +37,8 @@ async function change(trial: Trial, text: string, wish: AccessChange, update: (m
     });
     const next = structuredClone(trial.model);
     update(next);
-    const [before, after] = [abilitiesIn(trial.model), abilitiesIn(next)];
+    const before = abilitiesIn(trial.model);
+    const after = abilitiesIn(next);
     await trial.check(
       before.filter((it) => after.includes(it)),
       [...before, ...after],
@@ -58,7 +59,8 @@ export async function addUser(trial: Trial, name: string, grant?: Login['grant']
 }
 
 const createUser: Command = async (trial) => {
-  const [name, database] = [freeName(trial), trial.pick(originals(trial.model))?.name];
+  const name = freeName(trial);
+  const database = trial.pick(originals(trial.model))?.name;
   const access = trial.pick(['owner', 'owner', 'read-write', 'read-only'] as const);
   if (name && database && access) await addUser(trial, name, { database, access });
 };
@@ -80,10 +82,8 @@ const grantConnect: Command = async (trial) => {
 
 /** The first owner of a database cannot leave it. */
 const changeAccess: Command = async (trial) => {
-  const [firsts, live] = [
-    new Set(trial.model.firstOwners.values()),
-    new Set(originals(trial.model).map(({ name }) => name)),
-  ];
+  const firsts = new Set(trial.model.firstOwners.values());
+  const live = new Set(originals(trial.model).map(({ name }) => name));
   const { name, grant } =
     trial.pick(trial.model.logins.filter((it) => live.has(it.grant?.database ?? '') && !firsts.has(it.name))) ?? {};
   const access = trial.pick(['read-write', 'read-only', 'none'] as const);
@@ -133,7 +133,8 @@ const setOwner: Command = async (trial) => {
     originals(model).flatMap(({ name }) => (model.firstOwners.has(name) ? [] : ownersOf(model, name))),
   );
   if (login?.grant === undefined) return;
-  const [{ name }, { database }] = [login, login.grant];
+  const { name } = login;
+  const { database } = login.grant;
   await change(
     trial,
     `database owner ${database} ${name}`,
@@ -233,7 +234,8 @@ const restoreCopy: Command = async (trial) => {
 };
 
 const restoreDropped: Command = async (trial) => {
-  const [{ model }, { request, dumped, hadOwner }] = [trial, pickDump(trial)];
+  const { model } = trial;
+  const { request, dumped, hadOwner } = pickDump(trial);
   await dropDatabase(trial, dumped.name);
   await restore(trial, { ...request, as: dumped.name });
   const guests = dumped.guests.filter((guest) => model.logins.some(({ name }) => name === guest));
@@ -247,7 +249,9 @@ const restoreDropped: Command = async (trial) => {
 };
 
 const makeStagingCopy: Command = async (trial) => {
-  const [{ model }, { request, dumped }, owner] = [trial, pickDump(trial), freeName(trial)];
+  const { model } = trial;
+  const { request, dumped } = pickDump(trial);
+  const owner = freeName(trial);
   if (owner === undefined || model.databases.some(({ name }) => name === 'staging')) return;
   await addUser(trial, owner);
   await restore(trial, { ...request, as: 'staging', owner });
@@ -259,7 +263,8 @@ const makeStagingCopy: Command = async (trial) => {
 
 const refreshStagingCopy: Command = async (trial) => {
   const { model, stagedFrom } = trial;
-  const [staging, owner] = [model.databases.find(({ name }) => name === 'staging'), model.firstOwners.get('staging')];
+  const staging = model.databases.find(({ name }) => name === 'staging');
+  const owner = model.firstOwners.get('staging');
   const dump = trial.pick(trial.dumps.filter(({ database }) => database.name === stagedFrom));
   if (staging === undefined || owner === undefined || dump === undefined) return;
   // The dump may be from before the original was dropped and restored, so the operator confirms the copy.

@@ -84,7 +84,8 @@ export class Trial {
       }
     };
     await Promise.all(databases.map(({ datname }) => visit(String(datname))));
-    const [excess, lacking] = [seen.filter((it) => !most.includes(it)), least.filter((it) => !seen.includes(it))];
+    const excess = seen.filter((it) => !most.includes(it));
+    const lacking = least.filter((it) => !seen.includes(it));
     expect({ excess, lacking }).toEqual({ excess: [], lacking: [] });
   }
 }

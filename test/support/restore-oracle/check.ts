@@ -183,7 +183,8 @@ function importRequest({ lab }: Trial, source: string): ImportRequest {
 /** The rows are written again while the import follows, so the subscription runs the tables' functions. The finish closes the source. */
 async function followClone(trial: Trial): Promise<ImportResult> {
   const { server } = trial.lab;
-  const [target, step] = [targetOn(server), { database: 'imported' }];
+  const target = targetOn(server);
+  const step = { database: 'imported' };
   await server.sql(`create database clone template ${DATABASE} owner ${OWNER}`);
   await server.sql(`insert into pg_db_role_setting select (select oid from pg_database where datname = 'clone'), setrole, setconfig
     from pg_db_role_setting join pg_database d on d.oid = setdatabase where datname = '${DATABASE}'`);
@@ -284,7 +285,8 @@ async function checkTable(trial: Trial): Promise<Problems> {
   const before = await factsOf(server, DATABASE, []);
   const second = await restore(trial, { table, as: table });
   const after = await factsOf(server, DATABASE, probes);
-  const [isOld, isNew] = [(key: string) => before.has(key), (key: string) => after.has(key) && !before.has(key)];
+  const isOld = (key: string) => before.has(key);
+  const isNew = (key: string) => after.has(key) && !before.has(key);
   // A parent's rows and indexes are complete again once its partition is back.
   const changed = differences(before, only(after, isOld)).filter((text) => !text.startsWith('VALID '));
   return [

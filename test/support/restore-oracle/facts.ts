@@ -109,7 +109,8 @@ export function differences(original: Facts, copy: Facts, reference: Facts = ori
     .filter((key) => copy.get(key) !== original.get(key) && !isReworded(key))
     .map((key) => {
       const verdict = reference.get(key) === original.get(key) ? '' : ' (pg_restore differs too)';
-      const [wanted, found] = [original.get(key), copy.get(key)];
+      const wanted = original.get(key);
+      const found = copy.get(key);
       return `${key}: expected ${linesOnlyIn(wanted, found)}, found ${linesOnlyIn(found, wanted)}${verdict}`;
     });
 }

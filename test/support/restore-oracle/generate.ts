@@ -20,10 +20,8 @@ export function generate(seed: number): Script {
   const share = chance.oneOf(0, 0.3, 0.5, 0.8);
   const extensions = EXTENSIONS.filter(() => chance.happens(share));
   const script = emptyScript(extensions);
-  const [home, extensionSchema] = [
-    chance.oneOf('public', 'public', 'core', 'Sales Dept'),
-    chance.oneOf('public', 'ext'),
-  ];
+  const home = chance.oneOf('public', 'public', 'core', 'Sales Dept');
+  const extensionSchema = chance.oneOf('public', 'ext');
   const schemas = [...new Set([home, 'public', extensionSchema])].map(identifier);
   const path = schemas.join(', ');
   const main = new Scope(script, chance, { schema: identifier(home), path, isTenant: false });
@@ -93,7 +91,8 @@ function addViews(scope: Scope, table: Table): void {
 
 /** Routines that read a table. Only sessions call them, so they need no fixed path. */
 function addReader(scope: Scope, { name }: Table): void {
-  const [routine, bare] = [scope.qualifiedName('read'), name.slice(scope.schema.length + 1)];
+  const routine = scope.qualifiedName('read');
+  const bare = name.slice(scope.schema.length + 1);
   const definition = scope.chance.oneOf(
     `function ${routine}() returns setof ${name} language sql as $$table ${bare}$$`,
     `function ${routine}() returns bigint language sql security definer begin atomic select count(*) from ${name}; end`,

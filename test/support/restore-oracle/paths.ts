@@ -25,7 +25,8 @@ function addRoutine(scope: Scope, schema: string, definition: string): Routine {
 }
 
 function addRates(scope: Scope, home: 'shared' | 'other'): Rates {
-  const [other, table] = [plainName(scope, 'region'), plainName(scope, 'rates')];
+  const other = plainName(scope, 'region');
+  const table = plainName(scope, 'rates');
   scope.add(
     `create schema ${other}`,
     `create table ${scope.schema}.${table} as select 2 as rate`,
@@ -47,7 +48,8 @@ function withPath(scope: Scope, { name }: Routine, work: () => void): void {
 /** Returns the name of a table that stores the function's results, in a generated column, an index or both. */
 function addStored(scope: Scope, routine: Routine, path = scope.path): string {
   const bareName = plainName(scope, 'stored');
-  const [table, call] = [`${scope.schema}.${bareName}`, evaluated(routine, 'id')];
+  const table = `${scope.schema}.${bareName}`;
+  const call = evaluated(routine, 'id');
   const form = scope.chance.oneOf('column', 'index', 'both');
   const column = form === 'index' ? '' : `, amount int generated always as (${call}) stored`;
   scope.add(`create table ${table} (id int primary key, word text${column})`);
@@ -133,11 +135,9 @@ function addQuietViews(scope: Scope): void {
 
 /** Reading the default already runs the domain's check. */
 function addDomainArray(scope: Scope): void {
-  const [inner, domain, table] = [
-    addFunction(scope, TEXT, 'bool'),
-    scope.qualifiedName('type'),
-    scope.qualifiedName('t'),
-  ];
+  const inner = addFunction(scope, TEXT, 'bool');
+  const domain = scope.qualifiedName('type');
+  const table = scope.qualifiedName('t');
   if (inner === undefined) return;
   const body = literal(`select ${inner.name.slice(scope.schema.length + 1)}(v) is not null`);
   const check = addRoutine(scope, scope.schema, `(v text) returns bool immutable language sql as ${body}`);

@@ -28,7 +28,8 @@ function addComputedPartitions(scope: Scope): void {
 /** pg_restore loads the rows in the order of the tables' names, so it has the list before it runs the check. */
 function addLookup(scope: Scope): void {
   const bareName = `fn${scope.script.routines.length}_`;
-  const [list, name] = [`${scope.schema}." ${bareName}list"`, scope.qualifiedName(bareName)];
+  const list = `${scope.schema}." ${bareName}list"`;
+  const name = scope.qualifiedName(bareName);
   scope.add(
     `create table ${list} (word text)`,
     `insert into ${list} select ${TEXT.value} from generate_series(1, 6) n`,
@@ -40,7 +41,8 @@ function addLookup(scope: Scope): void {
 }
 
 function addTextSearch(scope: Scope): void {
-  const [config, collation] = [scope.qualifiedName('config'), scope.qualifiedName('collation')];
+  const config = scope.qualifiedName('config');
+  const collation = scope.qualifiedName('collation');
   scope.create(`create text search configuration ${config} (copy = simple)`, `text search configuration ${config}`);
   if (scope.isInstalled({ extension: 'unaccent' }))
     scope.add(`alter text search configuration ${config} alter mapping for word with unaccent, simple`);
@@ -55,10 +57,8 @@ function addTextSearch(scope: Scope): void {
 /** An index reaches a function through an operator. */
 function addOperator(scope: Scope): void {
   const [routine] = addCall(scope, { columns: [{ name: 'word', type: TEXT }] }, 'bool');
-  const [operator, aggregate] = [
-    `${scope.schema}.${'#'.repeat(1 + (scope.script.routines.length % 50))}!`,
-    scope.qualifiedName('total'),
-  ];
+  const operator = `${scope.schema}.${'#'.repeat(1 + (scope.script.routines.length % 50))}!`;
+  const aggregate = scope.qualifiedName('total');
   scope.create(
     `create operator ${operator} (rightarg = text, function = ${routine.name})`,
     `operator ${operator} (none, text)`,
@@ -73,7 +73,9 @@ function addOperator(scope: Scope): void {
 
 /** The view needs the table's key, so pg_dump creates it in two steps. */
 function addGroupedView(scope: Scope, { name, columns }: Table): void {
-  const [view, routine, trigger] = [scope.qualifiedName('view'), scope.qualifiedName('skip'), scope.name('trigger')];
+  const view = scope.qualifiedName('view');
+  const routine = scope.qualifiedName('skip');
+  const trigger = scope.name('trigger');
   scope.create(`create view ${view} as select id, ${columns[0]?.name} from only ${name} group by id`, `view ${view}`);
   scope.grant(`table ${view}`, 'select');
   scope.add(`create function ${routine}() returns trigger language plpgsql as 'begin return null; end'`);
@@ -104,7 +106,8 @@ export const RARER_OBJECTS = [addComputedPartitions, addLookup, addTextSearch, a
 
 /** A constraint or a unique index that the rows no longer satisfy, because its function has changed. */
 export function addObstacle(scope: Scope, table: Table): void {
-  const [routine, name] = [scope.qualifiedName('rank'), scope.name('obstacle')];
+  const routine = scope.qualifiedName('rank');
+  const name = scope.name('obstacle');
   const define = (value: string): string =>
     `create or replace function ${routine}(id bigint) returns bigint immutable language sql return ${value}`;
   scope.add(define('id'));

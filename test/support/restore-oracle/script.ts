@@ -3,7 +3,8 @@ import type { Chance } from '../../../sim/time/chance.ts';
 import { identifier, literal } from '../../../src/core/model/sql-quote.ts';
 import type { Expression, Resolution } from './column-types.ts';
 
-export const [DATABASE, OWNER] = ['shop', 'app'];
+export const DATABASE = 'shop';
+export const OWNER = 'app';
 /** Roles without a login, which get grants and policies. */
 export const GRANTEES = ['clerk', 'Night Shift'] as const;
 
@@ -67,8 +68,11 @@ export class Scope {
   #count = 0;
 
   constructor(script: Script, chance: Chance, place: Pick<Scope, 'schema' | 'path' | 'isTenant'>) {
-    [this.script, this.chance] = [script, chance];
-    [this.schema, this.path, this.isTenant] = [place.schema, place.path, place.isTenant];
+    this.script = script;
+    this.chance = chance;
+    this.schema = place.schema;
+    this.path = place.path;
+    this.isTenant = place.isTenant;
   }
 
   add(...statements: readonly string[]): void {
@@ -100,7 +104,8 @@ export class Scope {
   }
 
   grant(object: string, ...privileges: readonly string[]): void {
-    const [role, option] = [this.grantee(), this.chance.happens(0.2) ? ' with grant option' : ''];
+    const role = this.grantee();
+    const option = this.chance.happens(0.2) ? ' with grant option' : '';
     this.sometimes(0.3, `grant ${this.chance.pick(privileges)} on ${object} to ${role}${option}`);
   }
 

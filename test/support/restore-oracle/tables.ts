@@ -37,7 +37,8 @@ export function addTable(scope: Scope, earlier: readonly Table[]): Table {
     layout: chance.oneOf('plain', 'plain', 'plain', 'partitioned', 'partitioned', 'inherited', 'unlogged'),
   };
   createTable(scope, table);
-  const [names, values] = [columns.map(({ name }) => name), columns.map(({ type }) => type.value)];
+  const names = columns.map(({ name }) => name);
+  const values = columns.map(({ type }) => type.value);
   scope.add(`insert into ${table.name} (id, ${names.join(', ')}) overriding system value
     select n, ${values.join(', ')} from generate_series(1, ${table.rows}) n`);
   scope.repeat(2, 6, () => chance.oneOf(addIndex, addIndex, addIndex, ...ADDITIONS)(scope, table));
@@ -81,9 +82,11 @@ function createTable(scope: Scope, table: Table): void {
 
 /** Returns the type with a default value. */
 function addType(scope: Scope): string {
-  const [name, kind] = [scope.qualifiedName('type'), scope.chance.oneOf('enum', 'composite', 'domain')];
+  const name = scope.qualifiedName('type');
+  const kind = scope.chance.oneOf('enum', 'composite', 'domain');
   if (kind === 'domain') {
-    const [check, constraint] = [addFunction(scope, TEXT, 'bool'), scope.name('valid')];
+    const check = addFunction(scope, TEXT, 'bool');
+    const constraint = scope.name('valid');
     const test = check === undefined ? 'true' : `${evaluated(check, 'value')} is not null`;
     scope.create(`create domain ${name} as text constraint ${constraint} check (${test})`, `domain ${name}`);
     scope.comment(`constraint ${constraint} on domain ${name}`);
@@ -102,7 +105,8 @@ function addPartitions(scope: Scope, parent: string, method: string): void {
       ? [0, 1].map((remainder) => `for values with (modulus 2, remainder ${remainder})`)
       : ['for values from (minvalue) to (10)', 'for values from (10) to (20)', 'default'];
   for (const bound of bounds) {
-    const [name, isNested] = [scope.qualifiedName('part'), scope.chance.happens(0.15)];
+    const name = scope.qualifiedName('part');
+    const isNested = scope.chance.happens(0.15);
     const ending = isNested ? ' partition by hash (id)' : '';
     scope.create(`create table ${name} partition of ${parent} ${bound}${ending}`, `table ${name}`);
     if (isNested) addPartitions(scope, name, 'hash');
@@ -161,8 +165,10 @@ function addUniqueKey(scope: Scope, table: Table): void {
 /** If it fired during a load, the rows would differ. */
 function addTrigger(scope: Scope, { name, columns }: Table): void {
   const { chance } = scope;
-  const [routine, trigger] = [scope.qualifiedName('touch'), scope.name('trigger')];
-  const [first, compared] = [columns[0]?.name, chance.pick(columns)?.name];
+  const routine = scope.qualifiedName('touch');
+  const trigger = scope.name('trigger');
+  const first = columns[0]?.name;
+  const compared = chance.pick(columns)?.name;
   const body = `begin new.${first} := 'touched'; return new; end`;
   scope.create(`create function ${routine}() returns trigger language plpgsql as $$${body}$$`, `function ${routine}()`);
   const event = chance.oneOf(
@@ -177,7 +183,8 @@ function addTrigger(scope: Scope, { name, columns }: Table): void {
 }
 
 function addPolicy(scope: Scope, table: Table): void {
-  const [[routine, column], policy] = [addCall(scope, table, 'bool'), scope.name('policy')];
+  const [routine, column] = addCall(scope, table, 'bool');
+  const policy = scope.name('policy');
   const roles = scope.chance.oneOf('public', scope.grantee());
   scope.create(
     `create policy ${policy} on ${table.name} for ${scope.chance.oneOf('all', 'select')} to ${roles} using (${routine.name}(${column}))`,

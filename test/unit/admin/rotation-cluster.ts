@@ -163,7 +163,8 @@ export async function rotationCluster() {
   const session = aSession({ clusters: { shop: keys } });
   const run = (flags: Partial<RotateFlags> = {}, fault?: Fault): Promise<number> => {
     const callApi = async ({ method, url, body = {} }: ApiCall): Promise<ApiReply> => {
-      const [{ host, pathname }, fields] = [new URL(url), body as JsonRecord];
+      const { host, pathname } = new URL(url);
+      const fields = body as JsonRecord;
       const lost = await fault?.(`${host} ${fields['dry_run'] === true ? 'check' : pathname.split('/').at(-1)}`);
       const broken = { kind: 'unreachable', why: 'connection reset' } as const;
       if (lost === 'request') return broken;

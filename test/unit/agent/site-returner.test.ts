@@ -6,7 +6,8 @@ import { configKey, held, leaderKey, member, observation, primary, sender, view 
 import { OperationsRig } from '../../support/operations-rig.ts';
 
 const CONFIG = { kornak: { preferred_site: 'east' } };
-const [A, B] = [member('a', { site: 'west' }), member('b', { site: 'east' })];
+const A = member('a', { site: 'west' });
+const B = member('b', { site: 'east' });
 
 /** The agent of a, with one cycle a minute. Its requests have no effect. */
 function anAgent() {

@@ -84,7 +84,8 @@ test('a problem that outlasts the operation gets its usual delay from then', () 
 });
 
 test('each phase of an operation has its own limit, but a second operation does not extend a hold', () => {
-  const [stop, rebuild] = [holdFor('cluster stop'), holdFor('replica rebuild', { estimateMs: 100_000 })];
+  const stop = holdFor('cluster stop');
+  const rebuild = holdFor('replica rebuild', { estimateMs: 100_000 });
   expect(firesAt('member_down', 'b', (second) => operation(second < 200 ? stop : rebuild))).toBe(300);
   expect(firesAt('no_primary', '', (second) => ({ ...operation(SWITCHOVER), id: String(second) }))).toBe(30);
 });

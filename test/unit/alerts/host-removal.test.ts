@@ -5,7 +5,8 @@ import { holdAt } from '../../../src/setup/apply/alert-holds.ts';
 import type { Plan, Step } from '../../../src/setup/plan/step.ts';
 import { decode, planFor, running, specOf, withDown } from '../setup/fixtures.ts';
 
-const [THREE, REPLACED] = [specOf([1, 2, 3]), specOf([1, 2, 4])];
+const THREE = specOf([1, 2, 3]);
+const REPLACED = specOf([1, 2, 4]);
 const REMOVAL = planFor(THREE, running(specOf([1, 2, 3, 4]), THREE));
 const REPLACEMENT = planFor(REPLACED, running(THREE, REPLACED));
 

@@ -48,7 +48,8 @@ function drained(start: Ledger, nowMs = 0): { readonly sent: string[]; readonly 
 
 describe('transitions', () => {
   test('members derive the same id without talking, and the next outage gets a new one', () => {
-    const [a, b] = [after(ledger(), [DOWN], 1), after(ledger(), [clusterVerdict('no_primary', 'other words')], 2)];
+    const a = after(ledger(), [DOWN], 1);
+    const b = after(ledger(), [clusterVerdict('no_primary', 'other words')], 2);
     expect(mergeLedgers(a, b).incidents).toHaveLength(1);
     expect(new Set(after(a, [UP, DOWN]).incidents.map(({ id }) => id)).size).toBe(2);
   });
@@ -184,7 +185,8 @@ test('a forgotten member stays forgotten until it registers again', () => {
 
 test('the entry of a forgotten member is removed in the end, in whatever order the copies meet', () => {
   const before = withView(ledger(), healthyView());
-  const [early, late] = [withoutMember(before, 'b', 0), withoutMember(before, 'b', 5)];
+  const early = withoutMember(before, 'b', 0);
+  const late = withoutMember(before, 'b', 5);
   const merged = mergeLedgers(early, late);
   const namesAt = (nowMs: number): string[] => pruned(merged, nowMs).roster.map(({ name }) => name);
   expect(mergeLedgers(late, early)).toEqual(merged);

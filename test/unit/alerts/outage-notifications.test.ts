@@ -117,7 +117,8 @@ describe('a member that reaches no other member', () => {
   });
 
   test('keeps its wording when an older member returns the incident without it', () => {
-    const [own, older] = [ledger({ incidents: [incident({ seenOnlyBy: 'b' })] }), ledger({ incidents: [incident()] })];
+    const own = ledger({ incidents: [incident({ seenOnlyBy: 'b' })] });
+    const older = ledger({ incidents: [incident()] });
     expect([mergeLedgers(own, older), mergeLedgers(older, own)]).toEqual([own, own]);
   });
 });

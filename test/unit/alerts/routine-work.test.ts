@@ -57,7 +57,8 @@ describe('a new cluster', () => {
 
   /** The alerts for the last of these states. */
   function sent(minutes: number, ...changes: readonly Change[]): readonly string[] {
-    const [first, snapshots] = [new FirstReplicas(), changes.map(snapshotAfter)];
+    const first = new FirstReplicas();
+    const snapshots = changes.map(snapshotAfter);
     const events = () => [{ kind: 'cluster.bootstrapped', wallMs: NOW_MS - 60_000 * minutes } as StoredEvent];
     for (const { view } of snapshots) first.note(view);
     return snapshots.slice(-1).flatMap((snapshot) => {

@@ -136,7 +136,8 @@ test('a client that keeps its connection notices a certificate that it cannot ve
 });
 
 test('a failed rebind keeps the old listener, and a successful one applies the new headers', async () => {
-  const [{ server, port }, other] = [await started(), await started()];
+  const { server, port } = await started();
+  const other = await started();
   await server.reconfigure({ listen: { ...listen, port }, extraHeaders: { 'X-Site': 'a' } });
   await expect(server.reconfigure({ listen: { ...listen, port: other.port } })).rejects.toThrow('EADDRINUSE');
   expect((await fetch(`http://127.0.0.1:${port}/`)).headers.get('x-site')).toBe('a');

@@ -108,7 +108,8 @@ test('a drill refuses to replay across a gap, and takes the latest backup even i
 
 test('no backup builds on a damaged one, and the last good backup is never expired', () => {
   const catalog = aCatalog([OLD, NEW], WITH_HOLE, [7]);
-  const [sound, damaged] = [coverageOf(catalog).backups, coverageOf(catalog, { damaged: [NEW.label] }).backups];
+  const sound = coverageOf(catalog).backups;
+  const damaged = coverageOf(catalog, { damaged: [NEW.label] }).backups;
   expect([effectiveType('incr', sound), effectiveType('incr', damaged), effectiveType('diff', [])]).toEqual([
     'incr',
     'full',
@@ -133,10 +134,8 @@ test('a damaged full backup does not count for the retention', () => {
 });
 
 test('a backup prefers an asynchronous replica that does not lag', () => {
-  const [sync, lagging] = [
-    { name: 'a', lagBytes: 0, isSynchronous: true },
-    { name: 'b', lagBytes: 1e9, isSynchronous: false },
-  ];
+  const sync = { name: 'a', lagBytes: 0, isSynchronous: true };
+  const lagging = { name: 'b', lagBytes: 1e9, isSynchronous: false };
   expect(bestReplica([sync, lagging, { ...lagging, name: 'c', lagBytes: 1 }])).toBe('c');
   expect([bestReplica([sync, lagging]), bestReplica([lagging])]).toEqual(['a', undefined]);
 });

@@ -50,7 +50,8 @@ test('WAL after a kept backup is a gap until the retention has passed it', () =>
 
 test('kept backups take turns, and a new one waits for the older ones', () => {
   const backups = [aBackup('0F', 1), ...[2, 3, 9].map((second) => aBackup(`${second}F`, second, { keeping }))];
-  const [five, six] = [new Date(5_000).toISOString(), new Date(6_000).toISOString()];
+  const five = new Date(5_000).toISOString();
+  const six = new Date(6_000).toISOString();
   const turns = [{}, { '2F': five }, { '2F': five, '3F': six }].map((tried) => nextInTurn(backups, tried, 0)?.label);
   expect(turns).toEqual(['2F', '3F', '2F']);
 });

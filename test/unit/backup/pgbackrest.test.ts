@@ -46,7 +46,8 @@ test('a member without the passphrase never writes an unencrypted repository', (
 });
 
 test('the copy of an encrypted repository is unencrypted only on request', () => {
-  const [first, repository] = [{ repository: { path: '/a' }, passphrase: 'x' }, { path: '/b' }];
+  const first = { repository: { path: '/a' }, passphrase: 'x' };
+  const repository = { path: '/b' };
   const configOf = (second: object) => storageConfig(secondOf(settingsOf({ ...first, second })), '/state');
   expect(() => configOf({ repository })).toThrow('second.passphrase is not set');
   expect(configOf({ repository, encrypt: false })).toEqual({ options: { path: '/b' } });

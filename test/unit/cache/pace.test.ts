@@ -6,9 +6,11 @@ const BYTES = 2 ** 17;
 /** A rented disk, which adds no latency below its limit. The result reads for a while, with `freeMBs` left over by other users. */
 function reader() {
   const pace = new Pace();
-  let [nowMs, freeAtMs] = [0, 0];
+  let nowMs = 0;
+  let freeAtMs = 0;
   return (seconds: number, freeMBs: number, priority: Priority = 'urgent') => {
-    let [reads, queuedMs] = [0, 0];
+    let reads = 0;
+    let queuedMs = 0;
     for (const endMs = nowMs + 1_000 * seconds; nowMs < endMs; reads += 1) {
       freeAtMs = Math.max(freeAtMs, nowMs - 50) + BYTES / (1_000 * freeMBs);
       const endedMs = Math.max(nowMs + 0.3, freeAtMs);

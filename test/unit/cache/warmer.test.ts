@@ -25,8 +25,11 @@ function replica(change = {}) {
     onRead: (): unknown => undefined,
     ...change,
   };
-  const [memory, listeners, warnings] = [new Set<number>(), [] as (() => void)[], [] as string[]];
-  let [nowMs, diskReads] = [0, 0];
+  const memory = new Set<number>();
+  const listeners = [] as (() => void)[];
+  const warnings = [] as string[];
+  let nowMs = 0;
+  let diskReads = 0;
   const base = healthyView();
   const members = base.members.map((it) => ({ ...it, data: { ...it.data, kornak: { can: ['prepare'] } } }));
   const view = () => ({
@@ -136,7 +139,8 @@ test('reports a lasting failure once, and to a switchover', async () => {
 });
 
 test('reads the most used files that fit the memory', async () => {
-  const [pages, paths] = [new WarmPages(), [] as string[]];
+  const pages = new WarmPages();
+  const paths = [] as string[];
   const files = [fileOf('index', 60), fileOf('table', 50), fileOf('map', 10)];
   await pages.follow({ id: '', pageBytes: 1024, pageUses: 0, files }, 100 * 1024, async function* (path) {
     yield await Promise.resolve(paths.push(path) > 0);

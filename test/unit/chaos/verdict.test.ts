@@ -10,7 +10,8 @@ describe('two members that answer at once', () => {
   });
 
   test('are reported with both acknowledgements, in any collection order', () => {
-    const [first, second] = [at(1, 'a', 100), at(2, 'b', 130)];
+    const first = at(1, 'a', 100);
+    const second = at(2, 'b', 130);
     expect(overlapsOf([second, first], new Set([2]))).toEqual([{ first, second, isHeld: false }]);
   });
 

@@ -12,7 +12,9 @@ import { HistoryStore } from '../../../src/features/history/store/store.ts';
 import { queryUsage, sliceOf } from '../../support/mock-history.ts';
 
 const FILES = fileURLToPath(new URL('../../fixtures/release-0.7.0/history', import.meta.url));
-const [NO_INDEX, LISTS, QUEUE] = [1_798_812_240_000, 1_798_812_280_000, 1_798_812_370_000];
+const NO_INDEX = 1_798_812_240_000;
+const LISTS = 1_798_812_280_000;
+const QUEUE = 1_798_812_370_000;
 const stepAt = (at: number, stepMs = 10_000) => ({ from_ms: at, to_ms: at + stepMs, step_ms: stepMs });
 
 async function reportAt(at: number, stepMs?: number, store = new HistoryStore(new Directory(FILES))) {

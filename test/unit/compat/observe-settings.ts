@@ -28,7 +28,8 @@ const MEMBER_FILE = {
 
 export async function observeLocalSetting(sample: SettingSample): Promise<SettingOutcome> {
   const [without, withIt] = documents(MEMBER_FILE, sample);
-  const [before, after] = [await loadFile(without), await loadFile(withIt)];
+  const before = await loadFile(without);
+  const after = await loadFile(withIt);
   if (after.config === undefined) return 'rejected';
   if (fingerprint(before.config) !== fingerprint(after.config)) return 'applied';
   return after.findings.length > before.findings.length ? 'accepted with a warning' : 'accepted';
@@ -43,7 +44,8 @@ export async function observeDynamicSetting(sample: SettingSample): Promise<Sett
     return { rejected, config: [config, merged.config], warnings: problems.length + merged.warnings.length };
   };
   const [without, withIt] = documents({}, sample);
-  const [before, after] = [decode(without), decode(withIt)];
+  const before = decode(without);
+  const after = decode(withIt);
   if (after.rejected) return 'rejected';
   if (fingerprint(before.config) !== fingerprint(after.config)) return 'applied';
   return after.warnings > before.warnings ? 'accepted with a warning' : 'accepted';

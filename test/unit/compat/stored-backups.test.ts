@@ -79,7 +79,8 @@ describe('stored by 0.8.0', () => {
   const stored = storedBy('0.8.0');
 
   test('the results of backups, verifications and drills survive the next write', async () => {
-    const [keys, repository] = [keysOf(stored.backup), '/mnt/backups shop'];
+    const keys = keysOf(stored.backup);
+    const repository = '/mnt/backups shop';
     await changeState(keys, repository, (state) => stamped(state, 'kept_verified', ['20261225-020000F']));
     expect(stateOf(keys, repository)).toEqual(JSON.parse(stored.backup.state));
     expect(damagedIn(stateOf(keys, repository))).toEqual(['20261218-020000F', '20270101-120000F']);

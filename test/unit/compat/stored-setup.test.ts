@@ -142,7 +142,8 @@ describe('stored by 0.8.0', () => {
   const stored = storedBy('0.8.0');
 
   test("a cluster file means the same, and no user inherits an owner's options", () => {
-    const [spec, old] = [decode(stored.files['cluster.yml']), JSON.parse(stored.spec)];
+    const spec = decode(stored.files['cluster.yml']);
+    const old = JSON.parse(stored.spec);
     expect(spec).toMatchObject({ ...old, roleOptions: expect.anything() });
     expect(spec.roleOptions).toEqual([
       { name: 'shop', canCreateDb: true, connectionLimit: 150, settings: { statement_timeout: '30s' } },
@@ -152,7 +153,8 @@ describe('stored by 0.8.0', () => {
   });
 
   test('the record of who applied the cluster file keeps its id', () => {
-    const [path, content] = ['/etc/kornak/applied-by.json', stored.files['applied-by.json']];
+    const path = '/etc/kornak/applied-by.json';
+    const content = stored.files['applied-by.json'];
     const facts = { manifest: { files: [path] }, files: new Map([[path, { content }]]) };
     const record = recordFor(stored.files['cluster.yml'], [{ facts } as unknown as LeavingHost]);
     expect([record, record && recordId(record)]).toEqual([JSON.parse(content), stored.recordId]);

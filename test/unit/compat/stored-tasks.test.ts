@@ -21,7 +21,8 @@ async function upgradedMember() {
   for (const [name, text] of Object.entries(FILES)) await writeFile(join(dir, name), text);
   const watched = () => operationsOf([...rig.store.keys.values()], rig.keys);
   return async () => {
-    const [link, stop] = [rig.process('pg1'), new AbortController()];
+    const link = rig.process('pg1');
+    const stop = new AbortController();
     const place = { feature: 'backup', dir, owner: undefined, log: { log: vi.fn() }, signal: stop.signal };
     const host = new HostedOperations({ ...place, operations: link.operations, watched });
     await host.load();

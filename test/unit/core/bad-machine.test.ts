@@ -315,7 +315,8 @@ describe('standbys that must be cloned', () => {
 
   test('do not wait for the clone of a nosync member if strict mode needs them, and they only lack WAL', () => {
     const goes = (kind: 'walRemoved' | 'walDamaged', tags: object, isStrict: boolean, laterMs = 6_000) => {
-      const [other, how] = [{ ...cloning(), tags } as Partial<MemberData>, { isAdvancing: true, isStrict }];
+      const other = { ...cloning(), tags } as Partial<MemberData>;
+      const how = { isAdvancing: true, isStrict };
       const asking = ruled(kind, other, memory(STUCK), how);
       return ruled(kind, other, asking.memory, { ...how, laterMs }).memory.reclone !== undefined;
     };

@@ -69,10 +69,8 @@ function election(record: ClusterSwitch, more: Partial<ClusterView> = {}, status
 
 describe('the target', () => {
   const reached = { ...PROMOTING, final: { timeline: 1, lsn: at(1000) } };
-  const [wins, stays] = [
-    { rule: 'V80', steps: ['takeKey'] },
-    { rule: 'V38', steps: [] },
-  ] as const;
+  const wins = { rule: 'V80', steps: ['takeKey'] } as const;
+  const stays = { rule: 'V38', steps: [] } as const;
   ruleTable([
     { name: 'a member at the final position is elected', obs: election(reached), ...wins },
     { name: 'one before it is not', obs: election(PROMOTING), ...stays },

@@ -9,7 +9,8 @@ import {
   REBUILD_MARK,
 } from '../../../src/core/model/collations.ts';
 
-const [OLD, NEW] = ['2.36', '2.41'];
+const OLD = '2.36';
+const NEW = '2.41';
 const ALONE: CollationContext = { isEnabled: true, hasSuccessor: false };
 
 function on(actual: string, recorded?: string, more: Partial<CollationFindings> = {}): CollationFindings {

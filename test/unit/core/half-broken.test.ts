@@ -90,7 +90,8 @@ function lead(scene: Scene) {
       result.afterMs.push(ms - FAULT_MS);
     }
     result.codes.push(...events.flatMap(({ code }) => code ?? []));
-    [mem, ms] = [next, plan.wakeMs - NOW_MS];
+    mem = next;
+    ms = plan.wakeMs - NOW_MS;
   }
   return { ...result, sync };
 }

@@ -205,7 +205,8 @@ describe('the advice', () => {
   });
 
   test('is still a failover to a replica that only lags behind an absent leader', () => {
-    const [all, cluster] = [[facts('b', 900)], view({ ...farAhead, members: [member('b')] })];
+    const all = [facts('b', 900)];
+    const cluster = view({ ...farAhead, members: [member('b')] });
     expect(recoveryAdvice(planRecovery(all, cluster, ['a']), all, cluster)).toEqual({ kind: 'promote', member: 'b' });
   });
 

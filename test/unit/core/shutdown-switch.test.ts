@@ -3,7 +3,8 @@ import { bytesBehind, holdsEverything } from '../../../src/core/election/remembe
 import { decodeLast, encodeLast } from '../../../src/core/layout/own-keys.ts';
 import { at, view } from '../../support/core-builders.ts';
 
-const [SWITCH, CHECKPOINT] = [0x3000100, 0x4000028];
+const SWITCH = 0x3000100;
+const CHECKPOINT = 0x4000028;
 const { term, status } = view();
 const stored = encodeLast({
   name: 'b',

@@ -83,7 +83,8 @@ test('flush rejects an unknown target', async () => {
 
 test('an error is printed once, with its code and hint', () => {
   const { terminal } = aSession({});
-  const [refusal, noInput] = [CTL_ERRORS.noLeader(), CTL_ERRORS.noInput()];
+  const refusal = CTL_ERRORS.noLeader();
+  const noInput = CTL_ERRORS.noInput();
   expect(exitCodeOf(new Refusal(refusal), terminal)).toBe(1);
   expect(exitCodeOf(new Aborted(noInput), terminal)).toBe(1);
   expect(terminal.talkLines).toEqual([formatProblem(refusal), 'Aborted!', formatProblem(noInput)]);

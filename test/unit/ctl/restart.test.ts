@@ -59,7 +59,8 @@ test('--pending selects only members with a pending restart', async () => {
 
 describe('--pending right after a change', () => {
   const PENDING = { ...FORCED, pending: true };
-  const [OLD, NEW] = [1, 1_000];
+  const OLD = 1;
+  const NEW = 1_000;
   const own = (revision: number) => `,"kornak":{"protocol":1,"can":[],"settings":{"revision":${revision}}}`;
   const clusterWith = (leader: string) => ({
     ...BATMAN,

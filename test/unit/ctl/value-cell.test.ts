@@ -2,7 +2,11 @@ import { expect, test } from 'vitest';
 import { valueCell } from '../../../src/ctl/commands/query/query.ts';
 import { printedRows } from '../../../src/ctl/output/print-rows.ts';
 
-const [BOOL, TEXT, FLOAT4, FLOAT8, NUMERIC] = [16, 25, 700, 701, 1700];
+const BOOL = 16;
+const TEXT = 25;
+const FLOAT4 = 700;
+const FLOAT8 = 701;
+const NUMERIC = 1700;
 
 test.each([
   ['0.25', FLOAT4, 0.25, '0.25'],

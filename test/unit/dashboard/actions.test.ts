@@ -10,7 +10,9 @@ import { MockCluster } from '../../support/mock-cluster.ts';
 const SWITCHOVER = { kind: 'switchover', leader: 'pg1', candidate: 'pg2' } as const;
 
 async function operationsOn(cluster: MockCluster) {
-  const [source, hub, stopping] = [cluster.source(), new Hub(), new AbortController()];
+  const source = cluster.source();
+  const hub = new Hub();
+  const stopping = new AbortController();
   const monitor = new ClusterMonitor(source, hub);
   await monitor.refresh();
   onTestFinished(() => {
@@ -102,13 +104,15 @@ test('a slow switchover stays running on every dashboard, excludes a rolling res
   const cluster = new MockCluster();
   // The member stops waiting and answers 503, but the request stays in etcd.
   cluster.routes['POST /switchover'] = () => void (cluster.failover = SWITCHOVER);
-  const [first, second] = [await operationsOn(cluster), await operationsOn(cluster)];
+  const first = await operationsOn(cluster);
+  const second = await operationsOn(cluster);
   const { id } = await first.start(SWITCHOVER);
   await expect
     .poll(() => first.shown())
     .toMatchObject([{ state: 'running', progress: { text: expect.stringContaining('pg1') } }]);
   expect(await second.shown()).toMatchObject([{ id, state: 'running', user: 'alice' }]);
-  const [restart, { code }] = [{ kind: 'restart', isPendingOnly: false } as const, DASHBOARD_ERRORS.busy];
+  const restart = { kind: 'restart', isPendingOnly: false } as const;
+  const { code } = DASHBOARD_ERRORS.busy;
   expect(await second.plan(restart)).toMatchObject({ refusal: { code } });
   await expect(second.start(restart)).rejects.toMatchObject({ problem: { code } });
   expect((await second.plan({ kind: 'pause' })).refusal).toBeUndefined();

@@ -7,7 +7,8 @@ import { MemberDashboard } from '../../../src/features/dashboard/member-dashboar
 import { makeCertificates } from '../../support/certificates.ts';
 
 test('the dashboard serves a certificate that replaces one which has long been unchanged', async () => {
-  const [first, next] = [makeCertificates(), makeCertificates()];
+  const first = makeCertificates();
+  const next = makeCertificates();
   const dashboard = new MemberDashboard({
     settings: () => ({ listen: { host: '127.0.0.1', port: 0 }, certFile: first.serverCert, keyFile: first.serverKey }),
     cluster: () => ({ view: undefined, isCurrent: false, journals: () => [] }),

@@ -12,7 +12,8 @@ const pem = (kind) => `-----BEGIN ${kind}-----\nAAAA\n-----END ${kind}-----\n`;
 function answer(query, authority, more = {}) {
   const dir = mkdtempSync(join(tmpdir(), 'kornak-connect-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const [file, caFile] = [join(dir, 'endpoints.json'), join(dir, 'ca.crt')];
+  const file = join(dir, 'endpoints.json');
+  const caFile = join(dir, 'ca.crt');
   writeFileSync(file, JSON.stringify({ ...endpointsOf({ spec: specOf([1, 2, 3]) }), caFile, ...more }));
   if (authority !== undefined) writeFileSync(caFile, authority);
   return requestedRecipe({ cluster: 'shop' }, { driver: 'psql', mode: 'session', ...query }, file);

@@ -7,7 +7,8 @@ import { MockCluster } from '../../support/mock-cluster.ts';
 
 /** The overview of a cluster that was healthy, and has then been changed. */
 async function overviewAfter(change: (cluster: MockCluster, hub: Hub) => unknown): Promise<Overview> {
-  const [cluster, hub] = [new MockCluster(), new Hub()];
+  const cluster = new MockCluster();
+  const hub = new Hub();
   const monitor = new ClusterMonitor(cluster.source(), hub);
   await monitor.refresh();
   change(cluster, hub);

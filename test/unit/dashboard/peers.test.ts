@@ -13,7 +13,8 @@ test.each([
   ['http://127.0.0.1:8009/', '127.0.0.1', true],
   ['http://', 'pg2.test', false],
 ])('the dashboard at %s of a member whose API is on %s gets a link: %s', async (url, apiHost, isLinked) => {
-  const [cluster, hub] = [new MockCluster(), new Hub()];
+  const cluster = new MockCluster();
+  const hub = new Hub();
   cluster.members.pg2.data = { api_url: `http://${apiHost}:8008/patroni` };
   cluster.routes['GET /kornak/dashboard/status'] = (call) => ({
     url: call.url.includes('pg2') ? url : null,

@@ -10,7 +10,8 @@ import { healthyView } from '../../support/alert-builders.ts';
 import { CAUSES, type Change, snapshotAfter } from '../../support/health-cases.ts';
 import { bareHosts, blueprintOf, planFor, running, specOf } from '../setup/fixtures.ts';
 
-const [MB, GB] = [2 ** 20, 2 ** 30];
+const MB = 2 ** 20;
+const GB = 2 ** 30;
 const volume = (totalGb: number, freeGb: number) => ({ volume: { totalBytes: totalGb * GB, freeBytes: freeGb * GB } });
 const holding = (megabytes: number) => ({ file: { bytes: megabytes * MB, changedAtMs: 0 } });
 

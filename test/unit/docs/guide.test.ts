@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { guideSteps, missingLines, readGuide } from '../../support/guide.ts';
 
-const [ENGLISH, RUSSIAN] = [readGuide('guide.md'), readGuide('guide.ru.md')];
+const ENGLISH = readGuide('guide.md');
+const RUSSIAN = readGuide('guide.ru.md');
 
 test('the Russian guide has the same commands and output as the English one', () => {
   expect(guideSteps(ENGLISH).length).toBeGreaterThan(40);

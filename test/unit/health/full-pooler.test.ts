@@ -19,7 +19,8 @@ test('the largest group is an application, or else its user', () => {
 });
 
 test('the clients are listed only near the limit, and at once when it is reached', async () => {
-  const [groups, asked] = [new ClientGroups(), [] as number[]];
+  const groups = new ClientGroups();
+  const asked = [] as number[];
   for (const [step, percent] of [10, 65, 70, 90, 95, 100, 100, 20].entries())
     await groups.largest(
       { query: () => (asked.push(percent), Promise.resolve(LEAK)) },

@@ -6,7 +6,8 @@ const host = (distribution: string, etcd: string) => ({
   inspection: { platform: { distribution, node_version: '99.0.0' } },
   endpoint: { version: etcd },
 });
-const [OLD, NEW] = [host('debian 12', '3.4.23'), host('debian 13', '3.5.16')];
+const OLD = host('debian 12', '3.4.23');
+const NEW = host('debian 13', '3.5.16');
 const more = { isFromSetup: true, hasSetupEtcd: true };
 
 test.each([

@@ -4,7 +4,8 @@ import { Sightings } from '../../../src/features/health/facts/sightings.ts';
 test('an age survives one reading that misses it, but not two', () => {
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());
-  const [sightings, server] = [new Sightings(), {}];
+  const sightings = new Sightings();
+  const server = {};
   const ages = [['queue'], [], ['queue'], [], [], ['queue']].flatMap((keys) => {
     vi.advanceTimersByTime(5_000);
     return keys.map(sightings.note(server, keys));

@@ -62,7 +62,8 @@ test('slow trouble stops no planned work', () => {
 });
 
 test.each(['routine', 'fresh'] as const)('%s scans that fail slowly take little of a day', async (pace) => {
-  let [nowMs, busyMs] = [0, 0];
+  let nowMs = 0;
+  let busyMs = 0;
   const sql: LocalMember['sql'] = ({ database }, work) => {
     if (database === undefined) return work(() => Promise.resolve([{ datname: 'shop' }]));
     nowMs += 2_000;

@@ -19,12 +19,14 @@ const HEALTHY: SubscriptionReading = {
 
 /** The first and the last minute of three hours in which it is reported, with a reading every 30 s. */
 async function reported(at: (minute: number) => Partial<SubscriptionReading>): Promise<readonly number[]> {
-  const [watch, minutes] = [new SubscriptionWatch(), [] as number[]];
+  const watch = new SubscriptionWatch();
+  const minutes = [] as number[];
   for (let minute = 0; minute <= 180; minute += 0.5) {
     const found = await watch.note([{ ...HEALTHY, ...at(minute) }], 60_000 * minute, () => Promise.resolve(new Map()));
     if (found?.length === 1) minutes.push(minute);
   }
-  const [first = 0, last = 0] = [minutes[0], minutes.at(-1)];
+  const first = minutes[0] ?? 0;
+  const last = minutes.at(-1) ?? 0;
   expect(minutes.length).toBe(minutes.length && 2 * (last - first) + 1);
   return minutes.length === 0 ? [] : [first, last];
 }

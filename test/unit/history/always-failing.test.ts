@@ -30,7 +30,9 @@ const EVENTS: Record<string, (server: Server) => void> = {
 /** Each event is followed by empty slices, up to `every`. `F` is a failover. Returns `!` for each event that ends with a warning. */
 async function warnings(events: string, every: number) {
   const server = new Server(new Dice(1));
-  let [stored, at, states] = [undefined as JsonRecord | undefined, START, ''];
+  let stored = undefined as JsonRecord | undefined;
+  let at = START;
+  let states = '';
   const newWatch = () =>
     new TroubleWatch({
       log: { log: () => undefined },

@@ -10,8 +10,10 @@ import { lockouts } from '../../../src/features/history/trouble/lockouts.ts';
 import { silentApplications } from '../../../src/features/history/trouble/pauses.ts';
 import { AUTH_USER } from '../../../src/features/routing/pgbouncer/auth-sql.ts';
 
-const [SHOP, JOB] = ['shop\tshop', 'job\tshop'];
-const [HOUR, DAY] = [60, 24 * 60];
+const SHOP = 'shop\tshop';
+const JOB = 'job\tshop';
+const HOUR = 60;
+const DAY = 24 * 60;
 const BUSY = { [SHOP]: 20 };
 
 type Step = readonly [minutes: number, work: Series, refusals?: Series];
@@ -22,7 +24,9 @@ function states(...steps: readonly Step[]): string {
 }
 
 function statesAfter(known: Applications, ...steps: readonly Step[]): string {
-  let [applications, text, lockedOutFor] = [known, '', 0];
+  let applications = known;
+  let text = '';
+  let lockedOutFor = 0;
   for (const [minutes, work, refusals = {}] of steps)
     for (let slice = 0; slice < 6 * minutes; slice += 1) {
       const seen = { at: 10_000 * text.length, work, refusals, hasTrouble: lockedOutFor >= 7 };
@@ -94,7 +98,8 @@ test.each<[string, Series, Series]>([
   expect(states([1, BUSY], [3 * HOUR, work, refusals], [1, BUSY])).toMatch(/^\.{6}L+\.{6}$/);
 });
 
-const [UNKNOWN_USER, NO_NAME] = ['\tshop\t10.0.0.9\tuser\tpg1', '\t\t10.0.0.9\ttls\tpg1'];
+const UNKNOWN_USER = '\tshop\t10.0.0.9\tuser\tpg1';
+const NO_NAME = '\t\t10.0.0.9\ttls\tpg1';
 
 test.each<[string, Series, RegExp]>([
   ['the same scanner is no lockout', { [NO_NAME]: 10 }, /^[.S]+$/],
@@ -200,7 +205,9 @@ test('an application that is off at weekends is reported once, and an outage at 
 });
 
 test('the calls of a role count for the login that acts as it, until another login is seen', async () => {
-  const [logins, calls, second] = [new ActingLogins(), { [SHOP]: 20 }, 'shop_b\tshop'];
+  const logins = new ActingLogins();
+  const calls = { [SHOP]: 20 };
+  const second = 'shop_b\tshop';
   const unknown = logins.note(sessions(0, ['shop_b', 'shop', false]), calls, 0);
   await logins.read(() => Promise.resolve([{ ...unknown[0], roles: ['shop'] }]), unknown, 0);
   expect(logins.note([], calls, 1)).toEqual([]);
@@ -249,7 +256,8 @@ test('a dump does not hide an application with short sessions', () => {
 });
 
 test("one visit after a long pause does not make a forgotten job's refusals a lockout", () => {
-  const [visitor, refused] = [{ [SHOP]: 2 }, { [SHOP]: 1 }];
+  const visitor = { [SHOP]: 2 };
+  const refused = { [SHOP]: 1 };
   const job = (minutes: number): Step[] => times(minutes, [5 / 6, {}], [1 / 6, {}, refused]);
   const site = times(30, [0.5, visitor], [3.5, {}]);
   expect(states(...site, [HOUR, {}], ...job(2 * HOUR), [0.5, visitor], [10, {}, refused])).not.toContain('L');

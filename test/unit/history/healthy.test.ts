@@ -33,7 +33,8 @@ function healthyHours(seed: number, callsPerS: number): Slice[] {
   return Array.from({ length: 2 * HOUR }, (_, index) => {
     const traffic = around(callsPerS * (1 + 0.25 * Math.sin(seed + index / 150)), 0.2);
     // A checkpoint every five minutes, and a job of 10 s every ten.
-    const [pace, hasJob] = [around(index % 30 === 0 ? 2 : 1, 0.2), index % 60 === 7];
+    const pace = around(index % 30 === 0 ? 2 : 1, 0.2);
+    const hasJob = index % 60 === 7;
     const queries = Array.from({ length: 20 }, (__, id): QueryUsage => {
       const calls = Math.round(around((2.8 * traffic) / (id + 1), 0.1));
       const ms = calls * pace * around(0.2 + id / 10, 0.3);
@@ -42,8 +43,10 @@ function healthyHours(seed: number, callsPerS: number): Slice[] {
       return { key: `${id}/shop`, calls, ms, rows: calls, waits, work };
     });
     if (hasJob) queries.push({ key: 'job/shop', calls: 1, ms: 9_000, rows: 50, waits: { CPU: 9_000 } });
-    const [calls, ms] = [sum(queries.map((it) => it.calls)), sum(queries.map((it) => it.ms))];
-    const [postgres, others] = [Math.min(3_000, ms / 10), Math.min(1_000, around(300, 0.6))];
+    const calls = sum(queries.map((it) => it.calls));
+    const ms = sum(queries.map((it) => it.ms));
+    const postgres = Math.min(3_000, ms / 10);
+    const others = Math.min(1_000, around(300, 0.6));
     const counts = {
       ms: SLICE_MS,
       calls,

@@ -114,7 +114,8 @@ test('a line of a statement is no CSV record, even if the text starts within tha
 test('a log is followed from the start of a line', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'log-tail-'));
   onTestFinished(() => rm(dir, { recursive: true }));
-  const [path, tail] = [join(dir, 'postgres.log'), new LogTail()];
+  const path = join(dir, 'postgres.log');
+  const tail = new LogTail();
   await writeFile(path, '');
   await tail.next(path);
   await appendFile(path, `LOG:  statement: ${'ERROR:  deadlock detected '.repeat(5_000)}\nLOG:  one\n`);

@@ -67,7 +67,8 @@ test.each([
   [SLICE_MS, /^Kornak's own CHECKPOINT on pg1/, null],
   [undefined, /^A new query/, 'new'],
 ])('a CHECKPOINT is named after who ran it (%#)', async (ownMs, summary, change) => {
-  const [shop, checkpoint] = [queryUsage('list', 500, 1), { ...sampled('1', 'Other', SLICE_MS), own_ms: ownMs }];
+  const shop = queryUsage('list', 500, 1);
+  const checkpoint = { ...sampled('1', 'Other', SLICE_MS), own_ms: ownMs };
   const pg1 = [...minute(-1, [shop]), ...minute(0, [shop, checkpoint])];
   const { findings, queries } = await reportOf({ pg1 }, 6, { texts: { 1: 'CHECKPOINT' } });
   expect(findings[0]?.summary).toMatch(summary);
@@ -75,7 +76,8 @@ test.each([
 });
 
 test('a query that moved with the primary is not new, and one that came later is', async () => {
-  const [moved, later] = [sampled('list', 'CPU', 20_000), sampled('report', 'CPU', 30_000)];
+  const moved = sampled('list', 'CPU', 20_000);
+  const later = sampled('report', 'CPU', 30_000);
   const pg1 = [...minute(-1, []), ...minute(0, [], REPLICA)];
   const pg2 = [...minute(-1, [], REPLICA), ...minute(0, [moved]).slice(0, 3), ...minute(0, [moved, later]).slice(3)];
   const { queries } = await reportOf({ pg1, pg2 }, 6, { marks });

@@ -249,7 +249,8 @@ test('a few errors do not make trouble of a report that runs while the traffic f
 });
 
 test("a deploy of two minutes is no trouble for a busy shop while the shop's own report runs", async () => {
-  const [busy, report] = [shop(4_000, 3), running('report', 5)];
+  const busy = shop(4_000, 3);
+  const report = running('report', 5);
   const cluster = await usedTo({ queries: busy, counts: { client_ms: 36_000 } });
   await cluster.run(MINUTE, { queries: [...busy, report], counts: { client_ms: 86_000 } });
   expect(await cluster.run(2 * MINUTE, { queries: [report] })).not.toContain('!');

@@ -5,7 +5,8 @@ import { FakeClock } from '../../support/runtime-ports.ts';
 /** Starts 300 ms after a multiple of every interval. Times count from that multiple. */
 function rig() {
   const clock = new FakeClock();
-  const [zeroMs, ticker] = [clock.nowMs, new Ticker(clock)];
+  const zeroMs = clock.nowMs;
+  const ticker = new Ticker(clock);
   clock.nowMs += 300;
   const repeat = (intervalMs: number, takesMs = 0) => {
     const starts: number[] = [];
@@ -20,7 +21,8 @@ function rig() {
 
 test('work runs at once, and then together with other work', async () => {
   const { clock, repeat } = rig();
-  const [often, rarely] = [repeat(1_000), repeat(2_000, 100)];
+  const often = repeat(1_000);
+  const rarely = repeat(2_000, 100);
   await clock.advance(4_000);
   expect(often.starts).toEqual([300, 1_000, 2_000, 3_000, 4_000]);
   expect(rarely.starts).toEqual([300, 2_000, 4_000]);
@@ -35,7 +37,8 @@ test('runs do not overlap', async () => {
 
 test('hurrying brings one run forward, however often it is asked for, and leaves other work alone', async () => {
   const { clock, repeat } = rig();
-  const [{ starts, work }, other] = [repeat(2_000), repeat(2_000)];
+  const { starts, work } = repeat(2_000);
+  const other = repeat(2_000);
   for (let times = 0; times < 3; times += 1) {
     await clock.advance(50);
     work.hurry(500);
@@ -58,7 +61,8 @@ test('a change during a run is not lost', async () => {
 
 test('stopped work does not run again', async () => {
   const { clock, repeat } = rig();
-  const [waiting, running] = [repeat(1_000), repeat(1_000, 400)];
+  const waiting = repeat(1_000);
+  const running = repeat(1_000, 400);
   await clock.advance(100);
   for (const { work } of [waiting, running]) {
     work.stop();
@@ -70,7 +74,8 @@ test('stopped work does not run again', async () => {
 
 test('work that stands back makes its first run, and then catches up once', async () => {
   const clock = new FakeClock();
-  const [zeroMs, starts] = [clock.nowMs, []];
+  const zeroMs = clock.nowMs;
+  const starts = [];
   const run = () => Promise.resolve(void starts.push(clock.nowMs - zeroMs));
   const work = new RepeatedWork(new Ticker(clock), 1_000, run, () => clock.nowMs - zeroMs < 2_400);
   await clock.advance(100);

@@ -5,7 +5,8 @@ let nowMs = 0;
 let sent: string[] = [];
 
 beforeEach(() => {
-  [nowMs, sent] = [0, []];
+  nowMs = 0;
+  sent = [];
   vi.useFakeTimers({ toFake: ['setTimeout'] });
   vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
 });

@@ -3,7 +3,9 @@ import { locksFeature } from '../../../src/features/locks/feature.ts';
 import { SqlFailure } from '../../../src/postgres/access/base/sql-failure.ts';
 
 test('the watch that a promotion started logs no error when the server stops', async () => {
-  const [levels, listeners, status] = [[], [], { isPrimary: false }];
+  const levels = [];
+  const listeners = [];
+  const status = { isPrimary: false };
   await locksFeature.start({
     signal: new AbortController().signal,
     settings: () => ({ endsSessions: true }),

@@ -19,7 +19,8 @@ interface World {
 /** Runs the watcher for a simulated minute. */
 async function watch(world: World) {
   const { isSilent, failure = 'silent', hosts, pauseMs = 0, clientsFromMs = -Infinity, promotedMs = -Infinity } = world;
-  let [ms, handshakes] = [-FAULT_MS, 0];
+  let ms = -FAULT_MS;
+  let handshakes = 0;
   const freed: (readonly [string, number])[] = [];
   const watcher = new DeadHostWatcher({
     isOnDuty: () => ms >= promotedMs && ms < 50_000,

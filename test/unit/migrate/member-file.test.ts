@@ -10,7 +10,8 @@ const etcd3 = { hosts: ['e1:2379'] };
 const kornak = { require_migration: true };
 
 test('comments and other sections stay as they were written', () => {
-  const [before, after] = ['# top\nscope:   "shop"  # name\n\n', '\n\n# next\nlog: {mode: 0640}\n'];
+  const before = '# top\nscope:   "shop"  # name\n\n';
+  const after = '\n\n# next\nlog: {mode: 0640}\n';
   expect(convert(`${before}etcd:\n  # inner\n  host: old # last\n  password: "a #b"${after}`)).toBe(
     `${before}# inner\n# last\netcd3:\n  hosts:\n  - e1:2379\n  password: 'a #b'\nkornak:\n  require_migration: true${after}`,
   );

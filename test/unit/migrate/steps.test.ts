@@ -83,7 +83,8 @@ class Site implements MigrationAccess {
   }
 
   #document(name: string, path: string): unknown {
-    const [{ scope }, { pause }] = [this, this.config];
+    const { scope } = this;
+    const { pause } = this.config;
     const members = ['leader', 'replica'].map((role, at) => ({
       name: `pg${at + 1}`,
       role,

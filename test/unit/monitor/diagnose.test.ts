@@ -20,7 +20,8 @@ const REPLICA = { state: 'running', role: 'replica', xlog: { replayed_location: 
 
 /** As Patroni 3.0 reports it. */
 function member(name: string, document: Record<string, unknown>, more: Partial<MemberSnapshot> = {}): MemberSnapshot {
-  const [key, status] = [memberAt(name, 'http://host/patroni').data, memberStatusFrom(document)];
+  const key = memberAt(name, 'http://host/patroni').data;
+  const status = memberStatusFrom(document);
   return {
     name,
     key,

@@ -82,7 +82,8 @@ it('binds the end of a session to the transaction that was shown, except with --
 });
 
 it('releases a commit that waits for a standby only after a warning or with its own flag', async () => {
-  const [waits, allowed] = [{ waits_for_standby: true }, { code: 0, sent: [{ allow_unreplicated: true }] }];
+  const waits = { waits_for_standby: true };
+  const allowed = { code: 0, sent: [{ allow_unreplicated: true }] };
   expect(await ctl('sessions cancel --pid 7 --force', waits)).toMatchObject({ code: 1, sent: [] });
   expect(await ctl('sessions cancel --pid 7 --force --allow-unreplicated', waits)).toMatchObject(allowed);
   const asked = await ctl('sessions end --pid 7', waits, ['y']);

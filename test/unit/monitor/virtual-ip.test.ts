@@ -10,7 +10,9 @@ const IDLE = {
   is_held: false,
   is_keepalived_stopped: false,
 };
-const [HELD, FAILS, STOPPED] = [{ is_held: true }, { error: 'timeout' }, { is_keepalived_stopped: true }];
+const HELD = { is_held: true };
+const FAILS = { error: 'timeout' };
+const STOPPED = { is_keepalived_stopped: true };
 
 it.each<[string, (Partial<VirtualIpFacts> | undefined)[], string]>([
   ['the cluster has none', [undefined], ''],

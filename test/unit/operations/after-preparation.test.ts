@@ -91,7 +91,8 @@ describe.each([
 });
 
 test.each(['etcd_member_down', 'proxy_offline'])('only a new %s stops an update', async (condition) => {
-  const [same, worse] = [aCluster(), aCluster(finding(condition, '', ''))];
+  const same = aCluster();
+  const worse = aCluster(finding(condition, '', ''));
   for (const { cluster } of [same, worse]) finding(condition, '')(cluster);
   expect(await same.update()).toBe(0);
   await expect(worse.update()).rejects.toMatchObject(failure(CACHE_ERRORS.cannotSpare, condition));
@@ -102,7 +103,8 @@ test.each<[string, Change]>([
   ['a missing replica', ({ members }) => (members.pg3.hasKey = false)],
   ['a critical finding', finding('wal_at_risk', 'pg1')],
 ])('apply continues with %s from before, but not with a second fault', async (_, degrade) => {
-  const [same, worse] = [aCluster(), aCluster(({ members }) => (members.pg2.lagBytes = 2 ** 30))];
+  const same = aCluster();
+  const worse = aCluster(({ members }) => (members.pg2.lagBytes = 2 ** 30));
   for (const { cluster } of [same, worse]) degrade(cluster);
   expect(await same.apply()).toBe(0);
   await expect(worse.apply()).rejects.toMatchObject(failure(CACHE_ERRORS.cannotSpare, 'pg2'));

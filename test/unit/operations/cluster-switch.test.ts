@@ -73,10 +73,13 @@ class Site {
     const upstream = this.view.config.value?.standbyCluster?.host;
     if (this.isStuck) return;
     if (upstream === undefined && !this.isPrimary) this.promote();
-    else if (upstream !== undefined && this.isPrimary) [this.isPrimary, this.lsn] = [false, this.lsn + 100];
-    else if (upstream !== undefined && (other.isPrimary || upstream === 'east')) {
+    else if (upstream !== undefined && this.isPrimary) {
+      this.isPrimary = false;
+      this.lsn = this.lsn + 100;
+    } else if (upstream !== undefined && (other.isPrimary || upstream === 'east')) {
       expect(other.lsn).toBeGreaterThanOrEqual(this.lsn);
-      [this.lsn, this.timeline] = [other.lsn, other.timeline];
+      this.lsn = other.lsn;
+      this.timeline = other.timeline;
     }
     expect(this.isPrimary && other.isPrimary).toBe(false);
   }
@@ -84,7 +87,8 @@ class Site {
   promote(): void {
     const term = { name: 'pg1', timeline: this.timeline + 1, from_timeline: this.timeline, from_lsn: this.lsn };
     this.store.write(KEYS.term, JSON.stringify(term));
-    [this.isPrimary, this.timeline] = [true, term.timeline];
+    this.isPrimary = true;
+    this.timeline = term.timeline;
   }
 }
 
@@ -242,7 +246,8 @@ test('after an asynchronous failover, waits for the former primary and takes its
   east.join('pg2');
   east.store.write(KEYS.leader, 'pg2');
   const pair = await readPair({ source: east.cluster, target: west.cluster });
-  const [report, record] = [pair.source.reports.get('pg1'), east.view.clusterSwitch?.value];
+  const report = pair.source.reports.get('pg1');
+  const record = east.view.clusterSwitch?.value;
   assert(report !== undefined && record !== undefined);
   const reports = new Map([['pg2', { ...report, position: { timeline: 1, lsn: at(1000) } }]]);
   const step = () => nextStep({ ...pair, source: { ...pair.source, reports } }, record, undefined);
@@ -296,7 +301,8 @@ test("a cancelled attempt does not lose the source's standby settings", async ()
 test.each(['force', 'resume', 'cancel', 'abandon'])('--dry-run with --%s writes to neither cluster', async (flag) => {
   const { east, west } = flag === 'force' ? rig() : await killedAfter(3);
   const revisions = () => [east, west].map(({ store }) => store.revision);
-  const [before, session] = [revisions(), { ...aSession({}), ...east.cluster.client }];
+  const before = revisions();
+  const session = { ...aSession({}), ...east.cluster.client };
   const open = () => Promise.resolve({ source: east.cluster, target: west.cluster });
   expect(await switchToCluster('shop', { toCluster: 'west.yml', dryRun: true, [flag]: true }, session, open)).toBe(0);
   expect(session.terminal.text).toContain('Dry run: would');

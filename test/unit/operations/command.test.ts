@@ -134,7 +134,8 @@ test.each([
 });
 
 test('undo never acts on another restore than the named one', async () => {
-  const [first, second] = [await ended('restore', 'succeeded'), await ended('restore', 'succeeded')];
+  const first = await ended('restore', 'succeeded');
+  const second = await ended('restore', 'succeeded');
   const rolledBack = await ended('restore', 'failed');
   for (const id of [first, rolledBack, await ended('backup', 'succeeded')])
     expect((await ctl(`operations undo ${id} --force`)).err).toContain(OPERATION_ERRORS.noStep.code);
@@ -186,7 +187,8 @@ test('a rollback that has released the cluster is not repeated, which would undo
 });
 
 test('resume does not go back to an older operation when the latest cannot be resumed', async () => {
-  const [older, drill] = [await ended('rolling restart', 'failed'), await ended('fire drill', 'failed')];
+  const older = await ended('rolling restart', 'failed');
+  const drill = await ended('fire drill', 'failed');
   const { code, err } = await ctl('operations resume --dry-run');
   expect(code).toBe(1);
   for (const id of [older, drill]) expect(err).toContain(id);

@@ -17,7 +17,8 @@ let pg2: RigProcess;
 
 beforeEach(() => {
   rig = new OperationsRig();
-  [pg1, pg2] = [rig.process('pg1'), rig.process('pg2')];
+  pg1 = rig.process('pg1');
+  pg2 = rig.process('pg2');
 });
 
 const failure = ({ code }: { readonly code: string }) => ({ problem: { code } });

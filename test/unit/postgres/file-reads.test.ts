@@ -6,7 +6,8 @@ import { SharedReads } from '../../../src/postgres/access/conf/file-reads.ts';
 test('a write of the configuration reads each file once, and the next write sees every change', async () => {
   const dir = mkdtempSync(`${tmpdir()}/kornak-reads-`);
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const [edited, broken] = [`${dir}/edited.conf`, `${dir}/broken.conf`];
+  const edited = `${dir}/edited.conf`;
+  const broken = `${dir}/broken.conf`;
   const first = new SharedReads();
   await Promise.all([first.text(edited), first.exists(edited), first.text(broken)]);
   writeFileSync(edited, 'port = 1');

@@ -15,7 +15,8 @@ const STOPPED_CLOCK = { ...realClock, bootMs: () => 0 };
 function server(files: Readonly<Record<string, string>>) {
   const home = fs.mkdtempSync(join(tmpdir(), 'kornak-logs-'));
   onTestFinished(() => fs.rmSync(home, { recursive: true }));
-  const [dataDir, stateDir] = [join(home, 'data'), join(home, 'state')];
+  const dataDir = join(home, 'data');
+  const stateDir = join(home, 'state');
   for (const dir of [dataDir, stateDir]) fs.mkdirSync(dir);
   for (const [index, [name, text]] of Object.entries(files).entries()) {
     const path = join(dataDir, name);

@@ -31,7 +31,8 @@ test('another copy is found, although nothing was missing at any look', async ()
 });
 
 test('a loss that has crashed the server is found, but not a change after a planned stop', async () => {
-  const [crashed, stopped] = [await watched(), await watched()];
+  const crashed = await watched();
+  const stopped = await watched();
   stopped.watch.beginJob(STOP);
   for (const { dataDir } of [crashed, stopped]) await rm(join(dataDir, 'base'), { recursive: true });
   expect([await crashed.found(false), await stopped.found(false)]).toMatchObject([{ isReplaced: false }, undefined]);

@@ -34,7 +34,8 @@ function member(more: object = {}) {
   const home = mkdtempSync(join(tmpdir(), 'kornak-unknown-'));
   onTestFinished(() => rmSync(home, { recursive: true }));
   const clock = new SystemClock();
-  const [dataDir, stateDir] = [join(home, 'data'), join(home, 'state')];
+  const dataDir = join(home, 'data');
+  const stateDir = join(home, 'state');
   const options = { dataDir, stateDir, runAs: undefined, clock, note: vi.fn(), ...more };
   const date = (path: string, ms: number) => utimesSync(join(home, path), new Date(ms), new Date(ms));
   const write = (...paths: string[]) => {

@@ -36,7 +36,8 @@ test('a backlog and the end of WAL are no damage', async () => {
 test.each([{ replayedLsn: at(1104) }, { replayStall: 'blocked' } as const])(
   'damage is remembered between retries, until replay has read the record (%#)',
   async (change) => {
-    const [wal, wake] = [withRecord(100), vi.fn<() => void>()];
+    const wal = withRecord(100);
+    const wake = vi.fn<() => void>();
     for (const startup of [RETRYING, WORKING, RETRYING]) expect(await wal.check(SHORT, startup, wake)).toBe(true);
     expect(wake).toHaveBeenCalledOnce();
     expect(await wal.check({ ...SHORT, ...change }, WORKING, wake)).toBe(false);

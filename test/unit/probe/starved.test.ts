@@ -36,7 +36,8 @@ async function sessionWith(clock: Clock, onRequest: (isQuery: boolean) => boolea
     onTestFinished(() => void socket.destroy());
     socket.on('error', () => undefined);
     socket.on('data', (request: Buffer) => {
-      const [isTlsRequest, isQuery] = [request.length === 8, request.toString('latin1').startsWith('Q')];
+      const isTlsRequest = request.length === 8;
+      const isQuery = request.toString('latin1').startsWith('Q');
       if (!onRequest(isQuery)) return;
       if (isTlsRequest) socket.write('N');
       else socket.write(`${isQuery ? 'I\0\0\0\u0004' : 'R\0\0\0\u0008\0\0\0\0'}${READY}`);

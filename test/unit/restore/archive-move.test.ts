@@ -10,7 +10,8 @@ import {
   moveArchivesBack,
 } from '../../../src/features/restore/archive-move.ts';
 
-const [OLD, NEW] = ['restored-20240116T120000Z', 'restored-20240216T120000Z'];
+const OLD = 'restored-20240116T120000Z';
+const NEW = 'restored-20240216T120000Z';
 const EARLIER = { repo_time: '2024-03-01T00:00:00Z' };
 const BUCKETS = {
   repository: { s3: { bucket: 'one', prefix: 'pg' } },

@@ -18,7 +18,8 @@ function progressIn(...reports: readonly Partial<MemberData>[]): readonly boolea
 }
 
 test('a replica that keeps restarting makes no progress', () => {
-  const [starting, stopped] = [{ state: 'starting' }, { state: 'stopped' }] as const;
+  const starting = { state: 'starting' } as const;
+  const stopped = { state: 'stopped' } as const;
   expect(progressIn(starting, stopped, starting, stopped)).toEqual([true, true, false, false]);
 });
 
@@ -28,7 +29,8 @@ test('replay is progress until the replica has caught up', () => {
 });
 
 test('a clone may take any time, but may not start over forever', () => {
-  const [cloning, stopped] = [{ state: 'creating replica' }, { state: 'stopped' }] as const;
+  const cloning = { state: 'creating replica' } as const;
+  const stopped = { state: 'stopped' } as const;
   const attempt = [cloning, cloning, stopped];
   const progress = progressIn(...attempt, ...attempt, ...attempt, ...attempt);
   expect(progress.filter((_, index) => index % 3 === 1)).toEqual([true, true, true, false]);

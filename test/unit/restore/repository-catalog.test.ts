@@ -4,7 +4,9 @@ import type { BackupStatus } from '../../../src/features/repository/status.ts';
 import { catalogFrom } from '../../../src/features/restore/source/repository.ts';
 import { aBackup, aCatalog, segment } from '../backup/a-catalog.ts';
 
-const [FIRST, DAMAGED, LAST] = [segment(1, 3), segment(1, 4), segment(1, 5)];
+const FIRST = segment(1, 3);
+const DAMAGED = segment(1, 4);
+const LAST = segment(1, 5);
 const STORED_MS = Date.UTC(2024, 0, 1);
 const files = new Map([FIRST, DAMAGED, LAST].map((name) => [name, STORED_MS]));
 const CATALOG = { ...aCatalog([aBackup('A', 3, { hasPageErrors: true })], [...files.keys()]), files };

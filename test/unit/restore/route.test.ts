@@ -16,7 +16,8 @@ const time = (number: number): Target => ({ kind: 'time', value: new Date(minute
 const LATEST: Target = { kind: 'latest', value: '' };
 
 function backup(label: string, timeline: number, segment: number): CatalogBackup {
-  const [startLsn, stopLsn] = [inSegment(segment), inSegment(segment, 500n)];
+  const startLsn = inSegment(segment);
+  const stopLsn = inSegment(segment, 500n);
   return { label, timeline, startLsn, stopLsn, finishedMs: minute(segment), bytes: 1 };
 }
 

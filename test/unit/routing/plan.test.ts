@@ -6,10 +6,8 @@ import { routedMembers } from '../../../src/features/routing/members.ts';
 import { leaderKey, member, view } from '../../support/core-builders.ts';
 
 const PRIMARY = { role: 'primary' };
-const [UP, DOWN] = [
-  { isUp: true, lastCheck: 'passed' },
-  { isUp: false, lastCheck: 'failed' },
-] as const;
+const UP = { isUp: true, lastCheck: 'passed' } as const;
+const DOWN = { isUp: false, lastCheck: 'failed' } as const;
 
 function cluster(leader: string | undefined, data: Record<string, Partial<MemberData>>): ClusterView {
   const members = Object.entries(data).map(([name, more]) => member(name, more));

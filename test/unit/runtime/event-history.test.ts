@@ -20,7 +20,8 @@ let decoded: string[][];
 beforeEach(async () => {
   clock = new FakeClock();
   store = new FakeStore(clock);
-  [changed, decoded] = [[], []];
+  changed = [];
+  decoded = [];
   mirror = new Mirror({
     store,
     clock,

@@ -49,7 +49,8 @@ test.each(['{access: owner}', '{database: absent, access: owner}'])(
 );
 
 test('the plan announces the stored password of a dropped owner', () => {
-  const [roles, stored] = [{ app2: ['app_owner'] }, ['users/app.password']];
+  const roles = { app2: ['app_owner'] };
+  const stored = ['users/app.password'];
   expect(review(PAIR, { roles, stored })).toMatch(/secrets\/users\/app.password.*OLD PASSWORD/);
   expect(review(PAIR, { roles })).toBe('');
   expect(review(PAIR, { roles: { ...roles, ...RUNNING.roles }, stored })).toBe('');

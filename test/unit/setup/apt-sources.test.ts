@@ -13,11 +13,9 @@ const URL = 'https://packages.example.com/kornak';
 const PROBE: HostProbe = { clockOffsetMs: [0, 0], blocked: [], candidates: undefined };
 
 const withApt = (apt: unknown, more = '') => specOf([1], `apt: ${JSON.stringify(apt)}\n${more}`);
-const [PLAIN, POSTGRESQL, KORNAK] = [
-  specOf([1]),
-  withApt({ postgresql: true }),
-  withApt({ kornak: { url: URL, key: KEY } }),
-];
+const PLAIN = specOf([1]);
+const POSTGRESQL = withApt({ postgresql: true });
+const KORNAK = withApt({ kornak: { url: URL, key: KEY } });
 const sourcesOf = (spec: typeof PLAIN, codename = '') => spec.hosts.map((host) => aptSources(host, spec, codename));
 
 function withSources(observation: Observation): Observation {

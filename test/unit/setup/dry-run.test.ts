@@ -23,7 +23,9 @@ function bareMachine(settings = '', packageVersion = '0.12.0') {
     vi.unstubAllEnvs();
     rmSync(dir, { recursive: true });
   });
-  const [file, deb, log] = [join(dir, 'cluster.yml'), join(dir, 'kornak.deb'), join(dir, 'ssh.log')];
+  const file = join(dir, 'cluster.yml');
+  const deb = join(dir, 'kornak.deb');
+  const log = join(dir, 'ssh.log');
   writeFileSync(join(dir, 'ssh'), SSH, { mode: 0o755 });
   writeFileSync(file, `cluster: shop\nnodes: {n1: 10.0.0.1}\n${settings}`);
   writeFileSync(deb, '');

@@ -3,7 +3,8 @@ import { parseServiceStates } from '../../../src/setup/remote/services.ts';
 import { UNITS } from '../../../src/setup/render/layout.ts';
 import { planFor, running, specOf, titlesOf, withFacts } from './fixtures.ts';
 
-const [WITH, WITHOUT] = [specOf([1]), specOf([1], 'proxy: {gate: false}')];
+const WITH = specOf([1]);
+const WITHOUT = specOf([1], 'proxy: {gate: false}');
 
 function withGateUnit(state: string, after = WITH) {
   const observation = running(WITHOUT, after);

@@ -4,7 +4,9 @@ import { InvalidValue } from '../../../src/config/settings/declaration.ts';
 import { checkedAnswer } from '../../../src/setup/init-forms.ts';
 
 const AMAZON = { endpoint: 's3.eu-central-1.amazonaws.com' };
-const [ID, SECRET, AZURE] = [`AKIA${'X'.repeat(16)}`, 'a/B+'.repeat(10), Buffer.alloc(64).toString('base64')];
+const ID = `AKIA${'X'.repeat(16)}`;
+const SECRET = 'a/B+'.repeat(10);
+const AZURE = Buffer.alloc(64).toString('base64');
 const HOOK = 'https://hooks.slack.com/services/T1/B1/x';
 const { privateKey } = generateKeyPairSync('ed25519');
 const pem = (more = {}) => privateKey.export({ type: 'pkcs8', format: 'pem', ...more });

@@ -108,14 +108,16 @@ describe('the backup passphrase in a complete secrets directory', () => {
 
 describe("without the CA's key", () => {
   it('refuses only what needs a certificate', async () => {
-    const [seen, spec] = [await installed(PLAIN), decode(`${PLAIN}proxy: {names: [new.test]}`)];
+    const seen = await installed(PLAIN);
+    const spec = decode(`${PLAIN}proxy: {names: [new.test]}`);
     await expect(complete(spec, recoverSecrets(new Map(), spec, seen.hosts), seen)).rejects.toMatchObject({
       problem: { code: 'KN2701' },
     });
   });
 
   it('replaces the CA, also if the secrets were lost during an earlier replacement', async () => {
-    const [before, spec] = [await installed(PLAIN), decode(PLAIN)];
+    const before = await installed(PLAIN);
+    const spec = decode(PLAIN);
     const begin = async (seen: Observation) => {
       const stored = recoverSecrets(new Map(), spec, seen.hosts);
       const replacement = await chooseReplacement({ file: '' }, { cluster: 'shop', dir: 'dir', stored }, NOW);

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest';
 import { decode, planFor, running, specOf, titlesOf } from './fixtures.ts';
 
 it('restarts the agent of a machine with a new address only after the other hosts and etcd have admitted it', () => {
-  const [old, moved] = ['10.0.0.3', '10.0.0.23'];
+  const old = '10.0.0.3';
+  const moved = '10.0.0.23';
   const before = running(specOf([1, 2, 3]));
   const observation = {
     ...before,

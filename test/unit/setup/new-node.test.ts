@@ -5,7 +5,8 @@ import { withoutStaleOffers } from '../../../src/setup/plan/install-steps.ts';
 import { makePlan } from '../../../src/setup/plan/make-plan.ts';
 import { blueprintOf, planFor, running, specOf, titlesOf, withFacts } from './fixtures.ts';
 
-const [THREE, FOUR] = [specOf([1, 2, 3]), specOf([1, 2, 3, 4])];
+const THREE = specOf([1, 2, 3]);
+const FOUR = specOf([1, 2, 3, 4]);
 
 function withTablespace({ cluster, ...rest }: Observation): Observation {
   const catalog = cluster?.catalog && { ...cluster.catalog, tablespaces: ['/mnt/big/shop'] };

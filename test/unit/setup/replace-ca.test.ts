@@ -12,7 +12,9 @@ import { checkServed, chooseReplacement, type ReplaceCaOptions } from '../../../
 import { createAuthority } from '../../../src/features/admin/tls/authority.ts';
 import { blueprintOf, planFor, running, specOf, titlesOf } from './fixtures.ts';
 
-const [now, dir, spec] = [new Date('2030-01-01'), '/ops/shop.secrets', specOf([1])];
+const now = new Date('2030-01-01');
+const dir = '/ops/shop.secrets';
+const spec = specOf([1]);
 
 function choose(stored: Secrets, options: Partial<ReplaceCaOptions> = {}) {
   return chooseReplacement({ file: 'cluster.yml', ...options }, { cluster: 'shop', dir, stored }, now);

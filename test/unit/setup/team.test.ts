@@ -63,7 +63,9 @@ function fileFor(...team: readonly { name: string; key: string }[]): string {
   return `cluster: shop\nnodes: {n1: 10.0.0.1}\nsecrets: {recipients: {${team.map(({ name, key }) => `${name}: ${key}`).join(', ')}}}\n`;
 }
 
-const [one, two, ci] = [await operator('one'), await operator('two'), await operator('ci')];
+const one = await operator('one');
+const two = await operator('two');
+const ci = await operator('ci');
 const SPEC: ReturnType<typeof decode> = decode(fileFor(one, two));
 
 beforeEach(async () => {

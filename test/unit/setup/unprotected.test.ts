@@ -79,7 +79,8 @@ function advice(previous, spec, isBrief = true) {
 }
 
 test('a terminal repeats only the advice that has changed', () => {
-  const [three, four] = [changed({ proxy: undefined }), changed({ proxy: undefined }, [1, 2, 3, 4])];
+  const three = changed({ proxy: undefined });
+  const four = changed({ proxy: undefined }, [1, 2, 3, 4]);
   expect(advice(undefined, three)).toBe(advice(three, three, false));
   expect(advice(three, three)).toMatch(/^\nStill unprotected: the same as before\.\n.*--verbose\.$/);
   expect(advice(three, four)).toMatch(/^\nConnect to .*10\.0\.0\.4/s);

@@ -15,7 +15,8 @@ it.each([
 ])('the marker of an update is a concern for one postmaster, until it %s', async (_, text) => {
   const dir = await mkdtemp(join(tmpdir(), 'kornak-marker-'));
   onTestFinished(() => rm(dir, { recursive: true }));
-  const [path, onChange] = [join(dir, 'marker'), vi.fn()];
+  const path = join(dir, 'marker');
+  const onChange = vi.fn();
   const watch = new UpdateMarkerWatch(onChange, path);
   await writeFile(path, updateMarkerText(7, Date.now()));
   await expect.poll(() => watch.consider(7), { timeout: 5_000 }).not.toEqual([]);

@@ -51,7 +51,8 @@ describe("the check of the programs' versions", () => {
 
 describe('the known faults', () => {
   const s3 = (endpoint: string, more = '') => `backup: {repository: {s3: {bucket: b, endpoint: '${endpoint}'${more}}}}`;
-  const [AMAZON, DIRECTORY] = [s3('s3.eu-west-1.amazonaws.com'), 'backup: {repository: {path: /b}}'];
+  const AMAZON = s3('s3.eu-west-1.amazonaws.com');
+  const DIRECTORY = 'backup: {repository: {path: /b}}';
 
   it.each([
     ['pgbouncer', '1.22.0', '', ['1.22.1']],

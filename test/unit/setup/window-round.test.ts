@@ -94,7 +94,8 @@ class World {
   }
 
   #start(name: string): void {
-    const [machine, process] = [this.at(name), this.rig.process(name)];
+    const machine = this.at(name);
+    const process = this.rig.process(name);
     const die = (reboots: boolean): Promise<never> => {
       process.isConnected = false;
       if (reboots) Object.assign(machine, { booted: machine.installed, isRebootDue: false });
@@ -146,7 +147,8 @@ class World {
           this.failingReader = undefined;
           throw new Error('etcd does not answer');
         }
-        const [reports, { fixed }] = [new Map(this.reports), this];
+        const reports = new Map(this.reports);
+        const { fixed } = this;
         return { members: MEMBERS, reports, fixed, operations: await this.operator.list() };
       },
       publish: (report) => step('publish', () => this.reports.set(name, report)),
@@ -269,7 +271,8 @@ describe('nothing starts', () => {
   };
 
   it.each(Object.entries(causes))('%s, even if that begins during the download', async (_, cause) => {
-    const [early, late] = [world(), world()];
+    const early = world();
+    const late = world();
     await cause(early);
     late.fault = (point) => void (point === 'n3 download' && cause(late));
     for (const cluster of [early, late])

@@ -200,7 +200,8 @@ describe('the window in the cluster file', () => {
     ['daily 05:00, time_zone: Europe/Berlin', '2026-07-01T03:00'],
     ['Sat 05:00, time_zone: Asia/Kolkata', '2026-11-27T23:30'],
   ])('opens %s at %s UTC, when its timer fires', (text, start) => {
-    const [settings, startMs] = [settingsOf(`window: ${text}`), Date.parse(`${start}Z`)];
+    const settings = settingsOf(`window: ${text}`);
+    const startMs = Date.parse(`${start}Z`);
     const open = [-1, 0, 7_199_000, 7_200_000].map((ms) => openWindow(settings, startMs + ms)?.slice(0, 16));
     expect(open).toEqual([undefined, start, start, undefined]);
     expect(filesOf(`window: ${text}`)[2]?.content).toContain(`OnCalendar=*:${start.slice(-2)} UTC`);

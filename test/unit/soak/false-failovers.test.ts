@@ -31,7 +31,8 @@ test('reacquiring the lock is no failover, and a fence with its consequences is 
 
 test('events of several members are sorted by time', () => {
   const lines = LOG.split('\n');
-  const [early, late] = [lines.slice(4, 5).join(''), lines.slice(6).join('')];
+  const early = lines.slice(4, 5).join('');
+  const late = lines.slice(6).join('');
   const signs = [...signsIn('b', late, SINCE_MS), ...signsIn('a', early, SINCE_MS)];
   expect(incidentsOf(signs)[0]?.signs.map(({ member }) => member)).toEqual(['a', 'b']);
 });

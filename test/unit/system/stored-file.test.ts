@@ -59,7 +59,8 @@ test('the version comes first in each layout', () => {
 });
 
 test('a file is private, is replaced only if it changes, and is deleted without a value', async () => {
-  const [path, file] = [newPath(), storedFile(BASE)];
+  const path = newPath();
+  const file = storedFile(BASE);
   await file.write(path, { name: 'a' });
   const { ino, mode } = statSync(path);
   expect([mode & 0o777, readFileSync(path, 'utf8')]).toEqual([0o600, file.text({ name: 'a' })]);

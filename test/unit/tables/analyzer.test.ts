@@ -22,7 +22,8 @@ const CALM = {
 function primary(change: Partial<typeof CALM>) {
   const world = { ...CALM, ...change };
   const levels: string[] = [];
-  let [nowMs, visits] = [0, 0];
+  let nowMs = 0;
+  let visits = 0;
   const sql: LocalMember['sql'] = ({ database }, work) => {
     if (database !== undefined) visits += 1;
     if (database !== undefined && world.fails) return Promise.reject(new Error('refused'));
@@ -69,7 +70,8 @@ test('waits half an hour for a replica', async () => {
 });
 
 test('waits while the disk is busy, but only for half an hour', async () => {
-  const [recovering, saturated] = [primary({ busy: true }), primary({ busy: true })];
+  const recovering = primary({ busy: true });
+  const saturated = primary({ busy: true });
   expect(await recovering.visitsIn(5)).toBe(0);
   recovering.world.busy = false;
   expect(await recovering.visitsIn(1)).toBe(1);

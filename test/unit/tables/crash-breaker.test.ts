@@ -9,7 +9,8 @@ import { crashBreaker } from '../../support/crash-breaker.ts';
 const ANALYZE = { task: 'ANALYZE', database: 'shop', table: { oid: 7, name: 'public.orders' } };
 const READING = { task: 'a reading', database: 'shop' };
 const LOST = { pid: 42, isLost: true };
-const [SUSPENDED, DELAYED] = ['KN0022', 'KN0023'];
+const SUSPENDED = 'KN0022';
+const DELAYED = 'KN0023';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -50,7 +50,8 @@ test.each([
     log: { log: () => undefined },
   };
   const local = { dataDir: `${dir}/data`, member: {}, context } as unknown as UpgradingMember;
-  const [from, to] = [versionOf(15), versionOf(18)];
+  const from = versionOf(15);
+  const to = versionOf(18);
   await writeJournal(local, { id: 'u1', role: 'primary', stage: 'linked', from, to, tablespaces: [] });
 
   if (arrival === 0) await store.txn(commit.txn);

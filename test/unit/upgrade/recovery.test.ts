@@ -38,10 +38,8 @@ function during(phase: RestorePhase, more: Partial<ClusterView> = {}, by = 'a'):
 }
 
 function journal(stage: Journal['stage'], role: Journal['role']): Journal {
-  const [from, to] = [
-    { major: 15, system_id: SYSTEM_ID, bin_dir: '/old' },
-    { major: 18, system_id: NEW_ID, bin_dir: '/new' },
-  ];
+  const from = { major: 15, system_id: SYSTEM_ID, bin_dir: '/old' };
+  const to = { major: 18, system_id: NEW_ID, bin_dir: '/new' };
   return { id: 'u1', role, stage, from, to, tablespaces: [] };
 }
 

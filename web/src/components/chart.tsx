@@ -61,7 +61,8 @@ export function Chart({ metric, samples, names }: ChartProps) {
       <ul class="legend">
         {drawn.length === 0 && <li>{metric.whenEmpty ?? 'No samples yet'}</li>}
         {drawn.map((name) => {
-          const [index, value] = [names.indexOf(name), shown?.[field]?.[name]];
+          const index = names.indexOf(name);
+          const value = shown?.[field]?.[name];
           return (
             <li key={name}>
               <svg

@@ -207,12 +207,10 @@ function DrillResult({ isPassed }: { readonly isPassed: boolean }) {
 }
 
 function Summary({ backups: { ranges, backups, drills }, now }: { readonly backups: Backups; readonly now: number }) {
-  const [first, last, backup, drill] = [
-    ranges[0],
-    ranges.at(-1),
-    backups.findLast(({ state }) => state === 'ok'),
-    drills.at(-1),
-  ];
+  const first = ranges[0];
+  const last = ranges.at(-1);
+  const backup = backups.findLast(({ state }) => state === 'ok');
+  const drill = drills.at(-1);
   const moment = (at: number | undefined) =>
     at === undefined ? (['None'] as const) : ([ago(at, now), dateTime(at)] as const);
   return (

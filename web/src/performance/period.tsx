@@ -23,7 +23,9 @@ const RANGES = [
 export function useChoice(): Choice {
   const [, parameters] = useHash();
   const text = (name: string): string => parameters.get(name) ?? '';
-  const [from, to, member] = [Date.parse(text('from')), Date.parse(text('to')), text('member')];
+  const from = Date.parse(text('from'));
+  const to = Date.parse(text('to'));
+  const member = text('member');
   if (from < to) return { fixed: { from_ms: from, to_ms: to }, spanMs: to - from, member };
   return { fixed: undefined, spanMs: Number(RANGES.find(([ms]) => ms === text('last'))?.[0] ?? HOUR_MS), member };
 }

@@ -45,7 +45,8 @@ function isReplaced(
 ): boolean {
   if (ended?.outcome.kind === 'done' && jobHas(ended.job, 'replacesData')) return true;
   if ((mem.walSystemId ?? systemId) !== systemId) return true;
-  const [view, crashed] = [known(cluster), mem.walLoss?.end ?? mem.crashedWal];
+  const view = known(cluster);
+  const crashed = mem.walLoss?.end ?? mem.crashedWal;
   if (view === undefined || crashed === undefined) return false;
   return predatesRestore(view, crashed.timeline) && !predatesRestore(view, checkpointTimeline);
 }

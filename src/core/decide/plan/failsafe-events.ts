@@ -3,7 +3,8 @@ import type { EventDraft } from '../context/ruling.ts';
 
 /** Reports when the leader enters and leaves failsafe mode. The lease keeper makes that change between two decisions. */
 export function failsafeEvents({ me, held, mem, nowMs }: Context): readonly EventDraft[] {
-  const [before, now] = [mem.failsafeReportedMs, held?.failsafeSinceMs];
+  const before = mem.failsafeReportedMs;
+  const now = held?.failsafeSinceMs;
   if (before === undefined && now !== undefined)
     return [{ kind: 'failsafe.began', text: `${me} entered failsafe mode, because it cannot renew its lease in etcd` }];
   if (before === undefined || now !== undefined) return [];

@@ -24,7 +24,8 @@ export async function acceptGap(input: AcceptGapInput, session: Session): Promis
     terminal.out(
       'The leader will drop the slot if it is invalid, and create it again if it is permanent. A new slot does not deliver the missed changes.',
     );
-  const [action, question] = [`accept the gap of slot ${slot}`, `Accept the gap of slot ${slot}?`];
+  const action = `accept the gap of slot ${slot}`;
+  const question = `Accept the gap of slot ${slot}?`;
   const declined = CTL_ERRORS.declined({ action: 'accept-gap' });
   if (!(await confirmPlan({ action, question, declined }, input, terminal))) return 0;
   const gaps = record.gaps.map((each) => (each === gap ? { ...gap, isAccepted: true } : each));

@@ -105,7 +105,8 @@ function planLines({
   lostSlots,
   sharedStanza,
 }: ClusterSwitchPlan): readonly string[] {
-  const [{ host, port }, slot] = [record.reverse, slotIn(record.reverse)];
+  const { host, port } = record.reverse;
+  const slot = slotIn(record.reverse);
   const upstream = `${String(host)} port ${String(port)}, ${slot === undefined ? 'without a slot' : `with slot ${slot}`}`;
   const steps = [
     `Check that ${record.primary} can log in to ${target.label} for replication.`,
@@ -123,7 +124,8 @@ function planLines({
 
 function printSwitched({ source, target }: Pair, { primary }: ClusterSwitch, terminal: Terminal): void {
   const servers = serverAddresses(target.view);
-  const [hosts, ports] = [servers.map(({ host }) => host), servers.map(({ port }) => port)];
+  const hosts = servers.map(({ host }) => host);
+  const ports = servers.map(({ port }) => port);
   terminal.out(`${localStamp(terminal.now())} ${target.label} is now the primary cluster`);
   terminal.out(
     `Move the clients now. Point them, or their DNS name, to the proxies of ${target.label}, or connect with:`,

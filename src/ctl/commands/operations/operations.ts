@@ -74,7 +74,8 @@ export async function cancel(id: string | undefined, flags: OperationFlags, sess
   const { terminal, dcs } = session;
   const { cluster, records } = await readRecords(flags, session);
   const record = chosen(id, records);
-  const [operations, name] = [dcs.operations(cluster), `${record.kind} ${record.id}`];
+  const operations = dcs.operations(cluster);
+  const name = `${record.kind} ${record.id}`;
   if (flags.dryRun === true) return endDryRun(terminal, plannedCancellation(record, flags));
   const declined = CTL_ERRORS.declined({ action: 'cancellation' });
   if (flags.abandon === true) {

@@ -86,7 +86,8 @@ function wordsFor(
   record: OperationRecord,
   records: readonly OperationRecord[],
 ): readonly string[] {
-  const [{ step, extra }, { kind, id }] = [request, record];
+  const { step, extra } = request;
+  const { kind, id } = record;
   const found = stepFor(step, record, records);
   if (typeof found === 'string') throw refusal(request, record, found);
   if (found.needs !== undefined && extra.length === 0)

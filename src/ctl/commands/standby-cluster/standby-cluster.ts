@@ -113,7 +113,9 @@ async function settleArchive(
   options: ChangeOptions,
   session: Session,
 ): Promise<void> {
-  const [{ terminal }, leader, own] = [session, leaderMember(view), config?.['kornak']];
+  const { terminal } = session;
+  const leader = leaderMember(view);
+  const own = config?.['kornak'];
   if (options.takeOverArchive !== true || leader === undefined) {
     if (isRecord(own) && own['backup'] !== undefined)
       terminal.talk(

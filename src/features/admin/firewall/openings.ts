@@ -52,7 +52,8 @@ function carries({ protocol, ports }: ExistingRule, traffic: Traffic): boolean {
 
 /** Each is an address or a network. */
 export function contains(outerText: string, innerText: string): boolean {
-  const [outer, inner] = [networkOf(outerText), networkOf(innerText)];
+  const outer = networkOf(outerText);
+  const inner = networkOf(innerText);
   if (outer.family !== inner.family || outer.bits > inner.bits) return false;
   const list = new BlockList();
   list.addSubnet(outer.address, outer.bits, outer.family);

@@ -64,7 +64,8 @@ export async function planAccess(sql: RunSql, wish: AccessWish, catalog: Catalog
 }
 
 function accessSteps(role: Role, wish: AccessWish, facts: Facts): readonly SqlStep[] {
-  const [{ database, access }, { catalog }] = [wish, facts];
+  const { database, access } = wish;
+  const { catalog } = facts;
   const held = GROUPS.filter((level) => role.memberOf.includes(findGroup(catalog, database, level)?.name ?? ''));
   if (ownerOf(catalog, database) === undefined && !GROUPS.some((level) => findGroup(catalog, database, level)))
     throw new Refusal(ADMIN_ERRORS.databaseNotPrepared({ database, reason: 'does not exist' }));

@@ -123,7 +123,8 @@ function canBecomeGroup(role: Role, { owner, group }: Ownership, catalog: Catalo
 
 /** The login turns into the group, so no table is locked, and the sessions of other owner logins continue. */
 function becomeGroup(role: Role, { database, group, members }: Ownership, catalog: Catalog): readonly SqlStep[] {
-  const [name, owned] = [identifier(role.name), ownedBy(role, catalog)];
+  const name = identifier(role.name);
+  const owned = ownedBy(role, catalog);
   const others = members.filter((each) => each !== role);
   const created = createdRoles(role, catalog);
   const statements = [

@@ -23,7 +23,8 @@ import { type SqlStep, withWarnings } from './steps.ts';
 
 /** Creates the first owner login of a database. `options` are the clauses of CREATE ROLE. */
 export function planFirstOwner(name: string, options: string, { database, group }: Ownership): readonly SqlStep[] {
-  const [user, owners] = [identifier(name), identifier(group.name)];
+  const user = identifier(name);
+  const owners = identifier(group.name);
   const statements = [
     `ALTER ROLE ${owners} RENAME TO ${user}`,
     `COMMENT ON ROLE ${user} IS NULL`,
@@ -87,7 +88,8 @@ function canExchange(user: Role, ownership: Ownership): boolean {
 /** Moves the objects to a login that has rights of its own. Sessions that act as the group would lose theirs, so they are ended. */
 export function planReassignment(user: Role, ownership: Ownership): readonly SqlStep[] {
   const { database, group, members } = ownership;
-  const [name, others] = [identifier(user.name), members.filter((each) => each !== user)];
+  const name = identifier(user.name);
+  const others = members.filter((each) => each !== user);
   const move = { database, from: group.name, to: user.name };
   const first = {
     database,
@@ -112,7 +114,9 @@ export function planReassignment(user: Role, ownership: Ownership): readonly Sql
 
 /** The login and the group exchange their names. Open sessions act as the role that owns the objects, and go on doing so. */
 function planExchange(user: Role, { database, group, members }: Ownership, catalog: Catalog): readonly SqlStep[] {
-  const [name, owners, between] = [identifier(user.name), identifier(group.name), `kornak_renaming_${user.oid}`];
+  const name = identifier(user.name);
+  const owners = identifier(group.name);
+  const between = `kornak_renaming_${user.oid}`;
   const inDatabase = `IN DATABASE ${identifier(database)}`;
   const others = [...new Set([...members, ...membersOf(catalog, user.name)])].filter((each) => each !== user);
   const statements = [

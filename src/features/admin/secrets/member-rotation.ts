@@ -152,7 +152,8 @@ export class MemberRotation {
     const { postgresql } = this.#context.member.config();
     return new Map(
       AGENT_ROLES.flatMap((role) => {
-        const [username, password] = [postgresql[role]?.username, passwords[role]];
+        const username = postgresql[role]?.username;
+        const password = passwords[role];
         return username === undefined || password === undefined ? [] : [[username, password] as const];
       }),
     );

@@ -126,7 +126,8 @@ function nameOf(commonName: string | undefined): x509.Name {
 
 /** Whether the authority signed the first certificate in the text. */
 export function isFrom(authority: KeyPair, certificate: string): boolean {
-  const [[issuer], [issued]] = [certificatesIn(authority.certificate), certificatesIn(certificate)];
+  const [issuer] = certificatesIn(authority.certificate);
+  const [issued] = certificatesIn(certificate);
   return issuer !== undefined && issued?.verify(issuer.publicKey) === true;
 }
 

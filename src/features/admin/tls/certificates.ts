@@ -138,7 +138,8 @@ function keyDefect(certificate: X509Certificate, pem: string, passphrase = ''): 
 }
 
 function periodDefect(subject: string, certificate: X509Certificate, now: Date): string | undefined {
-  const [from, to] = [new Date(certificate.validFrom), new Date(certificate.validTo)];
+  const from = new Date(certificate.validFrom);
+  const to = new Date(certificate.validTo);
   if (to <= now) return `${subject} expired on ${to.toISOString().slice(0, 10)}`;
   return from > now ? `${subject} is not valid before ${from.toISOString()}` : undefined;
 }

@@ -180,7 +180,8 @@ export class Outbox {
   }
 
   #queue(): readonly Item[] {
-    const [ledger, nowMs] = [this.#parts.ledger(), this.#wallMs];
+    const ledger = this.#parts.ledger();
+    const nowMs = this.#wallMs;
     const reminder = dueReminder(ledger, this.channel, nowMs);
     return [
       ...queueOf(ledger, this.channel.id, nowMs),
@@ -211,7 +212,9 @@ export class Outbox {
 
   /** The messages for the queued items that are not being sent. */
   #schedule(): readonly Scheduled[] {
-    const [{ position, delayMs }, { id }, queue] = [this.#parts, this.channel, this.#queue()];
+    const { position, delayMs } = this.#parts;
+    const { id } = this.channel;
+    const queue = this.#queue();
     const keys = new Set(queue.map(keyOf));
     for (const key of this.#entries.keys()) if (!keys.has(key)) this.#forget(key);
     const queuedMs = (item: Item): number => this.#entryOf(item).queuedMs;
@@ -242,7 +245,8 @@ export class Outbox {
   }
 
   #entryOf(item: Item): Entry {
-    const [id, queuedMs] = [`${this.channel.id}/${keyOf(item)}`, this.#parts.clock.bootMs()];
+    const id = `${this.channel.id}/${keyOf(item)}`;
+    const queuedMs = this.#parts.clock.bootMs();
     const entry = this.#entries.get(keyOf(item)) ?? {
       id,
       queuedMs,
@@ -272,7 +276,9 @@ export class Outbox {
 
   /** A late first notification, as after a silence, also counts as that day's reminder. */
   #withDelivered(message: Message): Ledger {
-    const [ledger, { id }, nowMs] = [this.#parts.ledger(), this.channel, this.#wallMs];
+    const ledger = this.#parts.ledger();
+    const { id } = this.channel;
+    const nowMs = this.#wallMs;
     if (message.status === 'reminder') return withReminded(ledger, id, nowMs);
     const isLate = newsOf(message).some(({ incident }) => isActive(incident) && isOlderThanADay(incident, nowMs));
     const reminded = isLate ? withReminded(ledger, id, nowMs) : ledger;

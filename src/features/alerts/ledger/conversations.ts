@@ -70,7 +70,8 @@ function conversationsOf(incidents: readonly Incident[]): readonly (readonly Inc
   for (const [at, { incident, ms }] of moments.entries()) {
     const previous = moments[at - 1];
     if (previous === undefined || ms - previous.ms > RELATED_MS) continue;
-    const [earlier = [], own = []] = [groups.get(previous.incident), groups.get(incident)];
+    const earlier = groups.get(previous.incident) ?? [];
+    const own = groups.get(incident) ?? [];
     if (earlier === own) continue;
     earlier.push(...own);
     for (const each of own) groups.set(each, earlier);

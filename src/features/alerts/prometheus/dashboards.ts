@@ -170,7 +170,8 @@ function dashboard(uid: string, title: string, panels: readonly Panel[]): unknow
 
 /** Fills the grid row by row. */
 function placed(panels: readonly Panel[]): readonly unknown[] {
-  let [x, y] = [0, 0];
+  let x = 0;
+  let y = 0;
   return panels.map(({ title, expr, legend, unit = 'none' }, index) => {
     const isStat = legend === undefined;
     const gridPos = { x, y, ...(isStat ? STAT : GRAPH) };

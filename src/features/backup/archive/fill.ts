@@ -118,7 +118,8 @@ async function askThroughEtcd(
   member: string,
   files: readonly string[],
 ): Promise<readonly string[]> {
-  const [{ keys }, key] = [setup.context, `wanted/${member}` as const];
+  const { keys } = setup.context;
+  const key = `wanted/${member}` as const;
   await putRecord(keys, key, { files });
   await poll(() => recordAt(keys, key)?.files === undefined || undefined, POLL_MS, setup.deadline(ANSWER_MS));
   const { pushed, problem } = recordAt(keys, key) ?? {};
@@ -133,7 +134,8 @@ export async function answerWanted(
   supply: (files: readonly string[]) => Promise<readonly string[]>,
 ): Promise<void> {
   const key = `wanted/${context.name}` as const;
-  const [files, revision] = [recordAt(context.keys, key)?.files, context.keys.get(key)?.revision ?? 0];
+  const files = recordAt(context.keys, key)?.files;
+  const revision = context.keys.get(key)?.revision ?? 0;
   if (files === undefined || !context.cluster().isCurrent) return;
   const answer = await supply(files).then(
     (pushed) => ({ pushed }),

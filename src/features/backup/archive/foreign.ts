@@ -14,7 +14,8 @@ export function foreignTimelines({ watcher: { inspection, progress, facts } }: S
 }
 
 export async function recordForeignTimelines(service: Service): Promise<void> {
-  const [{ isPrimary, context }, found] = [service.setup, foreignTimelines(service)];
+  const { isPrimary, context } = service.setup;
+  const found = foreignTimelines(service);
   const { view, isCurrent } = context.cluster();
   if (found === undefined || !isPrimary || !isCurrent || view?.leader?.name !== context.name) return;
   await putRecord(context.keys, FOREIGN_KEY, found.timelines.length > 0 ? found : undefined);

@@ -221,7 +221,8 @@ async function upgradeRestoredStanza(setup: RepositorySetup, error: unknown): Pr
   const former = formerSystemIds(view && lastRestore(view));
   const isMismatch = error instanceof KornakError && error.problem.code === BACKUP_ERRORS.otherCluster.code;
   if (!isMismatch || former.length === 0) return false;
-  const [repository, deadline] = [await setup.repository(), setup.deadline(READ_MS)];
+  const repository = await setup.repository();
+  const deadline = setup.deadline(READ_MS);
   if (!former.includes((await readInfo(repository, deadline)).systemId)) return false;
   await writeStanza(setup, 'stanza-upgrade');
   return true;

@@ -39,7 +39,8 @@ export async function reviewHold(service: Service): Promise<void> {
 }
 
 async function reviewPromoted({ setup, watcher }: Service): Promise<void> {
-  const [{ context, id, revision }, timeline] = [setup, watcher.facts?.timeline];
+  const { context, id, revision } = setup;
+  const timeline = watcher.facts?.timeline;
   if (!setup.isPrimary || timeline === undefined) return;
   // A demoted cluster gets its own stanza back, unless another has archived a later timeline there.
   const ownTimeline = setup.state.has_backups === true ? (recordAt(context.keys, 'archive')?.timeline ?? 0) : 0;
@@ -107,6 +108,7 @@ export async function takeOverArchive(service: Service): Promise<Takeover> {
 export async function takeOverArchives([first, second]: Services): Promise<Takeover> {
   const attempts = [takeOverArchive(first), second.setup.isConfigured ? takeOverArchive(second) : undefined] as const;
   await Promise.allSettled(attempts.filter(isDefined));
-  const [one, other] = [await attempts[0], await attempts[1]];
+  const one = await attempts[0];
+  const other = await attempts[1];
   return other === undefined ? one : { ...one, second: other };
 }

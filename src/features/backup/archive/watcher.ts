@@ -116,7 +116,8 @@ export class Watcher {
       this.#wouldArchive = problem === undefined;
       this.#serverProblem = problem ?? this.#setup.holdProblem;
     }
-    [this.progress, this.facts] = [facts && (await this.#readProgress(facts)), facts];
+    this.progress = facts && (await this.#readProgress(facts));
+    this.facts = facts;
   }
 
   async #readProgress(facts: ServerFacts): Promise<ArchiveProgress | undefined> {
@@ -202,7 +203,9 @@ export class Watcher {
   async #inspect(startsOver: boolean, catchesUp: boolean): Promise<Inspection> {
     const { clock } = this.#setup.context;
     await this.readServer();
-    const [situation, target, startedAtMs] = [this.#situation(), this.#target(), clock.bootMs()];
+    const situation = this.#situation();
+    const target = this.#target();
+    const startedAtMs = clock.bootMs();
     const { facts, progress } = this;
     if (target !== this.#described) this.#lacking.clear();
     let pauseMs = INSPECT_EVERY_MS.failing;
@@ -220,7 +223,9 @@ export class Watcher {
         catchesUp,
       });
       const hadFailed = this.#repositoryProblem !== undefined || this.#described !== target;
-      [this.inspection, this.#repositoryProblem, this.#described] = [inspection, undefined, target];
+      this.inspection = inspection;
+      this.#repositoryProblem = undefined;
+      this.#described = target;
       this.unreadSinceMs = undefined;
       if (wasSuspended) await this.#resume();
       else pauseMs = pauseAfter(inspection, clock.bootMs() - startedAtMs, startedAtMs - promotedAtMs);

@@ -138,7 +138,8 @@ async function generatedReaders(
         ))
     );
   };
-  const [first, second] = [await readerOf(home), await readerOf(join(home, SECOND))];
+  const first = await readerOf(home);
+  const second = await readerOf(join(home, SECOND));
   return first && { first, second };
 }
 

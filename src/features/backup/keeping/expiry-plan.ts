@@ -23,7 +23,8 @@ function trustedNowMs({ earlier, backups, nowMs }: RetentionFacts): number {
 
 /** Deletes what the ordinary retention has passed, unless it is kept. `backups` is oldest first. */
 export function planExpiry(backups: readonly Stored[], facts: RetentionFacts): ExpiryPlan {
-  const [kept, passed] = [keepReasons(backups, trustedNowMs(facts)), expiringNow(facts)];
+  const kept = keepReasons(backups, trustedNowMs(facts));
+  const passed = expiringNow(facts);
   const isPassed = (backup: Stored): boolean => isEndOnly(backup) || passed.includes(backup.label);
   const oldFulls = backups.filter((backup) => backup.type === 'full' && isPassed(backup));
   // The label of a differential or incremental backup begins with that of its full backup.

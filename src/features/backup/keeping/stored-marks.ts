@@ -47,7 +47,8 @@ export async function storeMarks(
 ): Promise<void> {
   const { setup, watcher, deadline } = operation;
   const changed = differing(stored, wanted).map((backup) => {
-    const [{ label }, keeping] = [backup, keepingOf(backup)];
+    const { label } = backup;
+    const keeping = keepingOf(backup);
     const known = setup.state.kept?.find((entry) => entry.label === label)?.revision ?? 0;
     return { label, keeping: { ...keeping, revision: Math.max(known, keeping.revision ?? 0) + 1 } };
   });

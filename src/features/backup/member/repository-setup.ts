@@ -89,7 +89,8 @@ export class RepositorySetup {
   /** Why a cluster that was a standby cluster does not archive yet. */
   get holdProblem(): Problem | undefined {
     const { keys, name, scope } = this.context;
-    const [standby, settings] = [recordAt(keys, 'standby'), this.context.settings()];
+    const standby = recordAt(keys, 'standby');
+    const settings = this.context.settings();
     if (standby === undefined && !this.#isMarked) return undefined;
     return standby?.held_timeline === undefined
       ? BACKUP_ERRORS.notReady({ member: name, detail: 'the stanza has not been checked since the promotion' })
@@ -160,7 +161,8 @@ export class RepositorySetup {
       if (!hasRepository(settings)) throw new KornakError(BACKUP_ERRORS.notConfigured());
       const { program } = settings;
       const version = await checkProgram({ program, runAs }, await directoryVersion(dataDir), deadline);
-      const [stanza, before] = [stanzaOf(settings, scope), await writtenRepository(dir)];
+      const stanza = stanzaOf(settings, scope);
+      const before = await writtenRepository(dir);
       if (settings.isFromSecond) await this.writeHoldFile();
       // The other repository must get its WAL even if the settings of this one are unusable.
       if (this.isPaired) await this.#writeScripts({ program, dir, stanza, env: before?.env }, settings);
@@ -177,7 +179,9 @@ export class RepositorySetup {
   }
 
   async #writeScripts(place: Place, settings: BackupSettings): Promise<void> {
-    const [{ dir, stanza }, { dataDir }, isPaired] = [place, this.member, hasSecond(settings)];
+    const { dir, stanza } = place;
+    const { dataDir } = this.member;
+    const isPaired = hasSecond(settings);
     const restoreWal = restoreWalScript(place, dataDir);
     if (isPaired) {
       await this.put(PAIR_SCRIPTS.archive, archivePairScript(dir, stanza, backlogLimit(settings)));

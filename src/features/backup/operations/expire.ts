@@ -102,10 +102,8 @@ export function retentionProblem({ setup: { state }, watcher }: Service, nowMs: 
 export function surplusProblem({ setup: { context, state }, watcher: { inspection } }: Service): Problem | undefined {
   if (inspection === undefined) return undefined;
   const { catalog, listing } = inspection;
-  const [stored, facts] = [
-    storedIn(inspection),
-    factsFrom(context, listing, context.keys.get('upgrade') !== undefined),
-  ];
+  const stored = storedIn(inspection);
+  const facts = factsFrom(context, listing, context.keys.get('upgrade') !== undefined);
   const { full, diff, incr } = facts.settings.schedule;
   if (state.expired_after === undefined) {
     const count = (full ?? diff ?? incr) === undefined ? planExpiry(stored, facts).expires.length : 0;
@@ -175,7 +173,8 @@ async function prepare(
   const inspection = await operation.watcher.recheck(({ backups }) => ownDirectoriesOf(backups), operation.deadline);
   const refusal = expiryRefusal(inspection.listing.backups, label);
   if (refusal !== undefined) throw new KornakError(refusal);
-  const [facts, stored] = [await retentionFacts(operation, inspection.listing), storedIn(inspection)];
+  const facts = await retentionFacts(operation, inspection.listing);
+  const stored = storedIn(inspection);
   const backups = withDueMarks(operation, stored);
   assertUndisturbed(operation.setup.context);
   if (backups.every(({ keeping }) => keeping === undefined)) {

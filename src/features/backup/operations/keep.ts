@@ -92,7 +92,8 @@ async function nameBackup(
 
 /** The settings ask for a mark that the repository lacks. */
 export function areMarksDue({ setup }: Service, inspection: Inspection): boolean {
-  const [stored, nowMs] = [storedIn(inspection), Date.now()];
+  const stored = storedIn(inspection);
+  const nowMs = Date.now();
   if (expiryObstacle(setup.state.kept ?? [], stored, nowMs) !== undefined) return false;
   return differing(stored, withPeriodMarks(stored, { settings: setup.context.settings(), nowMs })).length > 0;
 }
@@ -115,7 +116,8 @@ export async function releaseBackups(operation: Operation, request: ReleaseReque
   const { name, label, isDryRun } = request;
   if (!isDryRun) await refreshList(operation);
   const inspection = await watcher.inspect();
-  const [stored, facts] = [storedIn(inspection), await retentionFacts(operation, inspection.listing)];
+  const stored = storedIn(inspection);
+  const facts = await retentionFacts(operation, inspection.listing);
   const roster = setup.state.kept ?? [];
   const gone = roster
     .filter((entry) => (name === undefined ? entry.label === label : entry.reasons === `"${name}"`))

@@ -28,7 +28,9 @@ export async function recorded<Result extends object>(
 ): Promise<Result & RunRecord> {
   const { context } = setup;
   const { field, passed, failed } = KINDS[kind];
-  const [startedAt, startedAtMs, id] = [new Date().toISOString(), context.clock.bootMs(), setup.id];
+  const startedAt = new Date().toISOString();
+  const startedAtMs = context.clock.bootMs();
+  const id = setup.id;
   const findings: Findings = { member: context.name };
   const store = async (problem?: RunRecord['problem']): Promise<RunRecord> => {
     const { member, label, state } = findings;

@@ -87,7 +87,8 @@ export async function runDrill(operation: Operation, plan: DrillPlan): Promise<D
 
 /** The member as if it had no data, and its data directory were in the scratch directory. The server's log outlasts the drill. */
 async function scratchInstance(setup: RepositorySetup, plan: DrillPlan, signal: AbortSignal): Promise<Instance> {
-  const [scratch, stateDir] = [scratchDirOf(setup), join(setup.context.dir, LABEL)];
+  const scratch = scratchDirOf(setup);
+  const stateDir = join(setup.context.dir, LABEL);
   const local = await localInstance({ ...setup.context, dir: stateDir }, signal);
   try {
     await removeScratch(setup);
@@ -166,7 +167,8 @@ async function drillProblem(copy: CopyServer, { label }: DrillPlan, error: Korna
   if (code === RESTORE_ERRORS.targetNotReached.code) return BACKUP_ERRORS.replayFailed({ detail: message });
   if (error instanceof TablespaceAtRisk) return BACKUP_ERRORS.newTablespace({ name: error.path, label });
   if (code !== RESTORE_ERRORS.diskFilling.code) return error.problem;
-  const [needed, free] = [`more than ${sizeText(RESERVE_BYTES)}`, sizeText(await freeBytes(dirname(dir)))];
+  const needed = `more than ${sizeText(RESERVE_BYTES)}`;
+  const free = sizeText(await freeBytes(dirname(dir)));
   return BACKUP_ERRORS.noSpace({ dir: dirname(dir), needed, free });
 }
 
@@ -185,7 +187,8 @@ async function replayedUpTo(
 ): Promise<Pick<DrillFacts, 'replayed_lsn' | 'last_commit_at' | 'notes'>> {
   const row = await server.sql(REPLAYED);
   const path = new WalPath({ timeline: plan.timeline, history: [] }, BigInt(String(row['segment_bytes'])));
-  const [replayed, at] = [String(row['lsn']), row['at']];
+  const replayed = String(row['lsn']);
+  const at = row['at'];
   if ((lsnFromText(replayed) ?? 0n) < path.startOf(path.numberOf(plan.last_segment))) {
     const detail = `replay ended at ${replayed}, before segment ${plan.last_segment}`;
     throw new KornakError(BACKUP_ERRORS.replayFailed({ detail }));

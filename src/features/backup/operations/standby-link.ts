@@ -64,7 +64,8 @@ export async function withServer<T>(
   const { setup, deadline } = operation;
   const { context, member } = setup;
   const { program, dir, stanza, runAs } = await setup.repository();
-  const [host, { port }] = [leaderHost(setup), context.settings()];
+  const host = leaderHost(setup);
+  const { port } = context.settings();
   const [certificate, peer] = await Promise.all([
     newIdentity(setup, 'kornak-primary', host),
     callFeature(context, replica, { ...BACKUP_API.replicaCertificate, params: { repo: setup.name } }),

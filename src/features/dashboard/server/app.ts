@@ -151,7 +151,8 @@ function requireSession(sessions: Sessions): MiddlewareHandler<Env> {
   return async (context, next) => {
     const visitor = sessions.visitor(tokenOf(context));
     if (visitor === undefined) return refuse(context, 401, DASHBOARD_ERRORS.loginRequired());
-    const [given, expected] = [Buffer.from(context.req.header('x-csrf-token') ?? ''), Buffer.from(visitor.csrfToken)];
+    const given = Buffer.from(context.req.header('x-csrf-token') ?? '');
+    const expected = Buffer.from(visitor.csrfToken);
     if (context.req.method === 'POST' && (given.length !== expected.length || !timingSafeEqual(given, expected)))
       return refuse(context, 403, DASHBOARD_ERRORS.crossSite());
     context.set('visitor', visitor);

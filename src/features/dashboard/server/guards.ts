@@ -57,7 +57,8 @@ export const originCheck: MiddlewareHandler<Env> = async (context, next) => {
 };
 
 function isSameOrigin({ req }: Context): boolean {
-  const [site, origin] = [req.header('sec-fetch-site'), req.header('origin')];
+  const site = req.header('sec-fetch-site');
+  const origin = req.header('origin');
   if (site !== undefined) return site === 'same-origin';
   return origin === undefined || (URL.canParse(origin) && new URL(origin).host === req.header('host'));
 }

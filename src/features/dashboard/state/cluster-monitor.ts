@@ -162,7 +162,8 @@ export class ClusterMonitor {
 
   #take(reading: EtcdReading): void {
     const before = this.#reading;
-    [this.#reading, this.#hasRead] = [reading, true];
+    this.#reading = reading;
+    this.#hasRead = true;
     if (reading.isCurrent) this.#etcdSeenAt = Date.now();
     this.#remember(reading);
     this.#readJournals(reading);

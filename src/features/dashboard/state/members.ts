@@ -103,7 +103,8 @@ function modeOf(syncState: string | undefined): MemberRow['mode'] {
 }
 
 function serverFields(answer: MemberStatus | undefined): Pick<MemberRow, 'timeline' | 'lsn' | 'version'> {
-  const [position, version] = [answer?.lsn, answer?.serverVersion];
+  const position = answer?.lsn;
+  const version = answer?.serverVersion;
   return {
     timeline: answer?.timeline,
     lsn: position === undefined ? undefined : lsnToText(position),

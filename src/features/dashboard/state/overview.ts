@@ -143,7 +143,8 @@ function headlineOf(situation: Situation): Verdict {
   const isBlind = snapshot.view === undefined && situation.leader === undefined;
   if (has('no_primary') || isBlind) return noService(situation, live.findings[0]?.summary);
   const problems = openProblems(live, snapshot, situation.reports);
-  const [outlook, critical] = [outlookOf(situation), problems.find(({ level }) => level === 'critical')];
+  const outlook = outlookOf(situation);
+  const critical = problems.find(({ level }) => level === 'critical');
   const mentionsFailover = isFailoverRelevant(critical === undefined ? problems : [critical], outlook, situation);
   if (critical === undefined) return runningHeadline(troubleOf(situation, problems.length), outlook, mentionsFailover);
   return {

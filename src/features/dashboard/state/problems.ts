@@ -30,7 +30,8 @@ export function openProblems(live: Verdict, snapshot: Snapshot, reports: Partial
     alerts.flatMap((it) => [it, ...(it.consequences ?? [])]).map((it) => [it.subject ?? it.title, it]),
   );
   const isExcused = (subject: string): boolean => {
-    const [alert, parsed] = [known.get(subject), parse(subject)];
+    const alert = known.get(subject);
+    const parsed = parse(subject);
     if (alert !== undefined) return alert.isSilenced === true || alert.heldBy !== undefined;
     return parsed !== undefined && holderOf(parsed, snapshot.operations ?? []) !== undefined;
   };
@@ -38,7 +39,8 @@ export function openProblems(live: Verdict, snapshot: Snapshot, reports: Partial
     .flatMap((it) => (isExcused(it.subject ?? it.title) ? (it.consequences ?? []) : [it]))
     .flatMap((issue): readonly OpenProblem[] => {
       const { level, title, subject = title, fix, evidence } = issue;
-      const [parsed, isAlert] = [parse(subject), known.get(subject) === issue];
+      const parsed = parse(subject);
+      const isAlert = known.get(subject) === issue;
       const detail = isAlert ? evidence.join('; ') : title;
       if (parsed === undefined) return level === 'critical' || isAlert ? [{ subject, level, title, fix, detail }] : [];
       const counts =
@@ -65,7 +67,8 @@ export function problemList(live: Verdict, snapshot: Snapshot, reports: Partial<
     if (parsed === undefined || heldBy !== undefined || !LIVE.includes(parsed.alert)) return true;
     return live.findings.some((finding) => keyOf(finding) === subject) || !isOutdated(parsed, live, snapshot);
   };
-  const [alerts = [], findings = []] = [reports.alerts?.value, reports.findings?.value];
+  const alerts = reports.alerts?.value ?? [];
+  const findings = reports.findings?.value ?? [];
   const diagnosed = findings.map((finding) => withAlertState(finding, findIssue(alerts, finding.subject)));
   const reported = retained([...diagnosed, ...retained(alerts, (it) => !findIssue(findings, it.subject))], isCurrent);
   const unreported = live.findings

@@ -33,7 +33,9 @@ export async function confirmRelease(flags: PlanFlags, terminal: Session['termin
 }
 
 export async function releaseReserve(named: string | undefined, flags: Flags, session: Session): Promise<number> {
-  const [cluster, { terminal }, isDryRun] = [namedCluster(named, session), session, flags.dryRun === true];
+  const cluster = namedCluster(named, session);
+  const { terminal } = session;
+  const isDryRun = flags.dryRun === true;
   const { names, isComplete, release } = await findTargets(cluster, flags, session);
   await confirmRelease(flags, terminal);
   const members = await Promise.all(

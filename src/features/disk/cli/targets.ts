@@ -41,7 +41,8 @@ export async function findTargets(
     throw new Refusal(DISK_ERRORS.notReleased({ member: 'a member', detail: `this machine has none of ${cluster}` }));
   if (local) return { ...targetsAmong(here, own, client), isComplete: true };
   const found = await findMembers(cluster, client, []);
-  const [installed, view] = [await installedMembers(cluster, client), found.reading?.view];
+  const installed = await installedMembers(cluster, client);
+  const view = found.reading?.view;
   const members = [
     ...found.members,
     ...installed,

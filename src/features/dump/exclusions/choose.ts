@@ -61,7 +61,8 @@ export function assertIndependent(entries: Entries, kept: Entries, gone: Entries
   const ids = new Set(gone.map(({ id }) => id));
   const dependents = kept.filter(({ needs }) => needs.some((id) => ids.has(id)));
   if (dependents.length === 0) return;
-  const [blocked, needed] = [new Set(dependents), new Set(dependents.flatMap(({ needs }) => needs))];
+  const blocked = new Set(dependents);
+  const needed = new Set(dependents.flatMap(({ needs }) => needs));
   const objects = excludablesIn(entries).filter(({ check }) => check === undefined);
   const options = objects.filter(({ entry }) => blocked.has(entry)).map(optionFor);
   if (options.length === 0) return;
@@ -91,7 +92,8 @@ export function exclusionsOf(entries: Entries, names: readonly string[]): Exclus
     chosen.flatMap(({ entry, check }) => (check === undefined ? entry : [])),
   );
   assertIndependent(entries, except(entries, gone), gone);
-  const [goneSet, listed] = [new Set(gone), new Set(chosen)];
+  const goneSet = new Set(gone);
+  const listed = new Set(chosen);
   const along = objects.filter((it) => goneSet.has(it.entry) && it.check === undefined && !listed.has(it));
   return {
     entries: [...gone, ...checks.flatMap((check) => commentsOn(entries, check))],

@@ -67,7 +67,8 @@ export function excludablesIn(entries: Entries): readonly Excludable[] {
       .flatMap((id) => byId.get(id) ?? [])
       .find((it) => /(TABLE|VIEW|DOMAIN)$/.test(it.type) && it.schema === schema && name.startsWith(`${it.name} `));
     const tableName = table?.name ?? name.replace(/ .*/, '');
-    const [own, on] = [quoted(name.slice(tableName.length + 1)), `${quoted(schema)}.${quoted(tableName)}`];
+    const own = quoted(name.slice(tableName.length + 1));
+    const on = `${quoted(schema)}.${quoted(tableName)}`;
     const identity = type === 'DEFAULT' ? `for ${on}.${own}` : `${own} on ${on}`;
     return [{ kind: table?.type === 'DOMAIN' ? 'domain constraint' : kind, identity, entry }];
   });

@@ -64,7 +64,8 @@ async function loadWholeScript(job: Job): Promise<Entries> {
  * table's own entries must succeed: another object may, for example, have lost its owner.
  */
 async function loadDefinitions(job: Job, chosen: TableEntries): Promise<() => Promise<void>> {
-  const [load, failures] = [scratchLoad(job), new Map<string, string>()];
+  const load = scratchLoad(job);
+  const failures = new Map<string, string>();
   const { required, definitions, lookups, afterRows } = scratchEntries(load.entries, chosen);
   const lenient = { ...load, entries: definitions, failures };
   await prepareForRows(lenient, job.dump);

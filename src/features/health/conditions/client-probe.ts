@@ -124,7 +124,8 @@ function closedPrimary({ view }: Snapshot): readonly string[] {
 }
 
 function symptomOf(shared: SharedFailure, snapshot: Snapshot, moreCauses: readonly string[] = []): Symptom {
-  const [{ failure, endpoints }, { clientProbe, cluster }] = [shared, snapshot];
+  const { failure, endpoints } = shared;
+  const { clientProbe, cluster } = snapshot;
   const hosts = [...new Set(endpoints.map(({ host }) => host))];
   const setupFix = SETUP_FIXES[failure.code];
   const prober = clientProbe === 'off' ? undefined : clientProbe?.prober;

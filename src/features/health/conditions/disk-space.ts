@@ -66,7 +66,8 @@ function fullDisks(counts: (disk: DiskFacts) => boolean): Condition['detect'] {
 }
 
 function fullDisk(disk: DiskFacts, own: MemberFacts, cluster: string): Symptom {
-  const [{ member }, { usage = [], total_bytes: total, free_bytes: free }] = [own, disk];
+  const { member } = own;
+  const { usage = [], total_bytes: total, free_bytes: free } = disk;
   const users = usage.filter(({ kind, bytes }) => kind !== 'reserve' && bytes >= NAMED_SHARE * total);
   // Temporary files are the likely news, even beside larger tables.
   const named = users.filter(({ kind }, index) => index < NAMED_MAX || kind === 'temporary');

@@ -231,7 +231,8 @@ export function etcdQuorum(snapshot: Snapshot): EtcdQuorum | undefined {
 }
 
 function membersDown(etcd: EtcdHealth, snapshot: Snapshot): Symptoms {
-  const [up, size] = [memberCount(healthy(etcd)), etcd.member_count ?? 0];
+  const up = memberCount(healthy(etcd));
+  const size = etcd.member_count ?? 0;
   const risk = up < size && 2 * (up - 1) <= size ? '; one more failure loses the quorum' : '';
   const replace =
     snapshot.hasSetupEtcd === true
@@ -297,7 +298,8 @@ function quota(etcd: EtcdHealth, percentMax: number): Symptoms {
 
 function compaction(etcd: EtcdHealth): Symptoms {
   const known = healthy(etcd).find((each) => each.revision !== null && each.compact_revision !== null);
-  const [revision, compacted] = [known?.revision ?? 0, known?.compact_revision ?? 0];
+  const revision = known?.revision ?? 0;
+  const compacted = known?.compact_revision ?? 0;
   if (revision - compacted < (compacted === 0 ? NEVER_COMPACTED_REVISIONS : HISTORY_REVISIONS_MAX)) return [];
   const last = compacted === 0 ? 'has never been compacted' : `was last compacted at ${compacted}`;
   const summary = 'etcd is not being compacted, and will grow until it is full';

@@ -53,7 +53,8 @@ function endSession(member: string, pid: number | string, { cluster }: Snapshot)
 
 function replicaHolder(member: string, holders: HolderFacts, limits: Thresholds, snapshot: Snapshot): Symptoms {
   const { oldest_snapshot: oldest, idle_snapshot: idle } = holders;
-  const [openMs, idleMs] = [1000 * (oldest?.transaction_seconds ?? 0), 1000 * (idle?.state_seconds ?? 0)];
+  const openMs = 1000 * (oldest?.transaction_seconds ?? 0);
+  const idleMs = 1000 * (idle?.state_seconds ?? 0);
   const isLong = openMs > limits.longTransactionMs;
   const session = isLong ? oldest : idle;
   if (session === null || !(isLong || idleMs > limits.idleTransactionMs)) return [];

@@ -181,7 +181,8 @@ function cutOff(snapshot: Snapshot): Availability | undefined {
 /** Without its agent, the primary cannot replace a synchronous standby, so enough of them must still stream. */
 function commitsWithoutAgent({ view, members, history }: Snapshot): boolean {
   if (view === undefined || history?.isLeaderWritable !== true) return false;
-  const [{ voters, quorum }, config] = [view.sync.value, view.config.value];
+  const { voters, quorum } = view.sync.value;
+  const config = view.config.value;
   if (config?.synchronousMode === 'off') return true;
   const standbys = members.filter(
     ({ name, status }) =>

@@ -152,7 +152,8 @@ function slow(proxy: ProxyStatus, { cluster }: Snapshot): Symptom {
 
 function failing(proxy: ProxyStatus, snapshot: Snapshot): Symptom | undefined {
   const { problem, writesTo, router, address, kind } = proxy;
-  const [name, primary] = [proxyName(proxy), snapshot.routing?.primary];
+  const name = proxyName(proxy);
+  const primary = snapshot.routing?.primary;
   const status = ctl('routing', 'status', snapshot.cluster);
   if (problem !== undefined)
     return {
@@ -178,7 +179,8 @@ function failing(proxy: ProxyStatus, snapshot: Snapshot): Symptom | undefined {
 }
 
 function offline(proxy: ProxyStatus, snapshot: Snapshot): Symptom {
-  const [{ router, address }, { cluster, isFromSetup }] = [proxy, snapshot];
+  const { router, address } = proxy;
+  const { cluster, isFromSetup } = snapshot;
   const remove =
     isFromSetup === true ? 'remove it from the cluster file, and run "kornakctl setup apply cluster.yml"' : 'forget it';
   return {

@@ -268,7 +268,8 @@ function paused({ name, lagBytes = 0 }: MemberState, snapshot: Snapshot): Sympto
 }
 
 function slowReplicaAdvice(name: string, lag: number, snapshot: Snapshot): Partial<Symptom> {
-  const [{ cluster }, status] = [snapshot, memberIn(snapshot, name)?.status];
+  const { cluster } = snapshot;
+  const status = memberIn(snapshot, name)?.status;
   const unreplayed = Math.min(lag, bytesBetween(status?.lsn, status?.receivedLsn) ?? 0);
   return {
     evidence: [`${sizeText(lag - unreplayed)} has not been received, and ${sizeText(unreplayed)} waits to be replayed`],

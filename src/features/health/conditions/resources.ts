@@ -71,7 +71,8 @@ function lastingUse(
 /** A short peak counts only if queries cause it, because a backup or an update may briefly take every core. */
 function cpuAbove(minutes: number): Condition['detect'] {
   return eachServer(({ member, trends }, limits, { cluster }) => {
-    const [sessions, cores] = [mean(recent(trends, 'cpu_sessions', minutes)), trends?.cores ?? 1];
+    const sessions = mean(recent(trends, 'cpu_sessions', minutes));
+    const cores = trends?.cores ?? 1;
     const isQueries = sessions >= cores / 2;
     if (minutes < MINUTES && !isQueries) return [];
     return lastingUse(trends, 'cpu_percent', minutes, limits.cpuUsedPercent)?.map((used): Symptom => ({

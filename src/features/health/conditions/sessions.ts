@@ -163,7 +163,8 @@ function heldSeconds(queue: LockQueue, { oldest_prepared: prepared }: WorkloadFa
 
 function lockQueue(member: string, workload: WorkloadFacts, limits: Thresholds): readonly SessionSymptom[] {
   const stuck = workload.lock_queues.filter((each) => 1000 * heldSeconds(each, workload) >= limits.lockQueueAgeMs);
-  const [queue, count] = [stuck[0], stuck.reduce((sum, { waiting }) => sum + waiting, 0)];
+  const queue = stuck[0];
+  const count = stuck.reduce((sum, { waiting }) => sum + waiting, 0);
   if (queue === undefined || count < limits.lockQueueSessions) return [];
   const { who, fix, culprit } = blockerOf(queue);
   const waiters = count === 1 ? `1 session on ${member} waits` : `${count} sessions on ${member} wait`;

@@ -104,7 +104,8 @@ function lossSymptom(loss: SiteLoss, snapshot: Snapshot): Symptom {
 }
 
 function unknownSites(snapshot: Snapshot): Symptoms {
-  const [{ view }, losses] = [snapshot, siteReport(snapshot)];
+  const { view } = snapshot;
+  const losses = siteReport(snapshot);
   const members = view?.members ?? [];
   const sites = siteNames(members.map(({ data }) => data));
   const preferred = view?.config.value?.preferredSite;

@@ -156,7 +156,9 @@ function walRoom(own: MemberFacts): number {
 }
 
 function walExceedsDisk(own: MemberFacts, _: Thresholds, snapshot: Snapshot): Symptoms {
-  const [{ member }, disk, wal] = [own, walDisk(own), own.postgres?.wal];
+  const { member } = own;
+  const disk = walDisk(own);
+  const wal = own.postgres?.wal;
   if (disk === undefined || wal === undefined) return undefined;
   const roomBytes = walRoom(own) + wal.size_bytes;
   if (wal.max_bytes <= roomBytes) return [];
@@ -188,7 +190,8 @@ interface Slot extends SlotRow {
 function slots(counts: (slot: Slot, own: MemberFacts) => boolean): Condition['detect'] {
   return eachServer((own, limits, snapshot) =>
     own.postgres?.slots.flatMap((row) => {
-      const [{ member }, bytes] = [own, row.retained_bytes ?? 0];
+      const { member } = own;
+      const bytes = row.retained_bytes ?? 0;
       const isAbandoned = !row.is_active && expectedSlots(member, snapshot)?.includes(row.name) === false;
       const isStalled = isSlotStalled(snapshot, row.name);
       if (!counts({ ...row, bytes, isAbandoned, isStalled, isOverLimit: bytes > limits.slotRetentionBytes }, own))

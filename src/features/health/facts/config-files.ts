@@ -32,7 +32,8 @@ export async function brokenFiles(
   isFresh: boolean,
 ): Promise<readonly BrokenFile[] | undefined> {
   await fromDisk('configuration files', async () => {
-    const [stamp, atMs] = [await stampOf(member), clock.bootMs()];
+    const stamp = await stampOf(member);
+    const atMs = clock.bootMs();
     const { broken: earlier, sound } = readings.get(member) ?? {};
     if (!isFresh && sound?.stamp === stamp && atMs - sound.atMs < AGAIN_MS) return;
     const [agent, server] = await Promise.all([

@@ -56,14 +56,16 @@ async function currentUsage(
   server: Server,
   disks: readonly DiskFacts[],
 ): Promise<{ readonly found: readonly Found[]; readonly devices: ReadonlyMap<string, number> }> {
-  const [devices, files] = [new Map<string, number>(), await temporaryFiles(server.dataDir)];
+  const devices = new Map<string, number>();
+  const files = await temporaryFiles(server.dataDir);
   const found: Found[] = [];
   for (const { device, bytes } of await reservesOf(server))
     found.push({ device, kind: 'reserve', name: 'the reserve', bytes });
   for (const disk of disks) {
     const { dev: device } = await stat(disk.path);
     devices.set(disk.path, device);
-    const [largest, bytes] = [files.find((each) => each.device === device), bytesOn(device, files)];
+    const largest = files.find((each) => each.device === device);
+    const bytes = bytesOn(device, files);
     if (largest === undefined) continue;
     const owner = usedPercent(disk) >= FILLING_PERCENT ? await ownerOf(server, largest) : undefined;
     found.push({ device, kind: 'temporary', name: 'temporary files', bytes, ...owner });
@@ -91,9 +93,11 @@ async function reservesOf(server: Server): Promise<readonly { device: number; pa
 }
 
 async function measure(server: Server, percents: readonly number[]): Promise<void> {
-  const [{ dataDir, stateDir }, deadline] = [server, deadlineIn(PROCESS_CLOCK, MEASURE_MS)];
+  const { dataDir, stateDir } = server;
+  const deadline = deadlineIn(PROCESS_CLOCK, MEASURE_MS);
   const found = (await largestTables(server, deadline)).map((table): Found => ({ ...table, kind: 'table' }));
-  const [copies = [], reserves] = [await setAsideCopies(server), await reservesOf(server)];
+  const copies = (await setAsideCopies(server)) ?? [];
+  const reserves = await reservesOf(server);
   const add = async (kind: SpaceUser['kind'], name: string, dir: string, known?: number): Promise<void> => {
     const inside = [...copies, ...reserves].filter(({ path }) => path.startsWith(`${dir}/`));
     const total = known ?? (await diskUsage(dir, deadline)) ?? 0;

@@ -27,7 +27,8 @@ let knownNames = new Map<string, string>();
 
 /** The first few on each file system. */
 export async function largestTables(server: Server, deadline: Deadline): Promise<readonly LargeTable[]> {
-  const [names, tables] = [new Map<string, string>(), new Map<string, LargeTable>()];
+  const names = new Map<string, string>();
+  const tables = new Map<string, LargeTable>();
   const counts = new Map<number, number>();
   for (const { device, name: file, bytes } of await relationFiles(server.dataDir, deadline)) {
     const count = counts.get(device) ?? 0;

@@ -48,7 +48,8 @@ export async function libraryErrors(server: Server, isOutdated: boolean): Promis
 
 /** Loads only what the applications' sessions would, and stops after the first database with a failure. */
 async function loadLibraries(server: Server): Promise<LibraryErrors> {
-  const [tried, errors] = [new Set<string>(), new Set<string>()];
+  const tried = new Set<string>();
+  const errors = new Set<string>();
   const endMs = performance.now() + SCAN_MS;
   const state = { isComplete: true };
   const load = async (query: Query, select: string): Promise<void> => {

@@ -34,7 +34,8 @@ export function differences(
   databases: Readonly<Record<string, string>>,
   mayLeaveOut: Filter,
 ): Differences {
-  const [before, now] = [viewOf(earlier), viewOf(later)];
+  const before = viewOf(earlier);
+  const now = viewOf(later);
   const origins = originsOf(before, now);
   const earlierTotal = (index: number, field: number): number => {
     const from = origins[index] ?? -1;
@@ -42,16 +43,20 @@ export function differences(
   };
   const grown = (index: number, field: number): number =>
     Math.max(0, now.getFloat64(index * ENTRY_BYTES + field) - earlierTotal(index, field));
-  const [calls, ms] = [new Float64Array(origins.length), new Float64Array(origins.length)];
+  const calls = new Float64Array(origins.length);
+  const ms = new Float64Array(origins.length);
   for (let index = 0; index < origins.length; index += 1) {
     calls[index] = grown(index, AT.calls);
     ms[index] = grown(index, AT.ms);
   }
-  const [callsMin, msMin] = [threshold(calls), threshold(ms)];
+  const callsMin = threshold(calls);
+  const msMin = threshold(ms);
   const queries: QueryUsage[] = [];
-  let [otherMs, otherCalls] = [0, 0];
+  let otherMs = 0;
+  let otherCalls = 0;
   calls.forEach((count, index) => {
-    const [at, time] = [index * ENTRY_BYTES, ms[index] ?? 0];
+    const at = index * ENTRY_BYTES;
+    const time = ms[index] ?? 0;
     if (count === 0 || (count <= callsMin && time <= msMin && mayLeaveOut(now.getInt32(at + AT.idLow)))) {
       otherMs += time;
       otherCalls += count;
@@ -59,7 +64,8 @@ export function differences(
     }
     const database = String(now.getUint32(at + AT.database));
     const earlierCalls = earlierTotal(index, AT.calls);
-    const [temp, jit] = [grown(index, AT.temp), Math.round(grown(index, AT.jit))];
+    const temp = grown(index, AT.temp);
+    const jit = Math.round(grown(index, AT.jit));
     queries.push({
       key: queryKey(String(now.getBigInt64(at)), databases[database] ?? database),
       calls: count,
@@ -81,7 +87,9 @@ export function differences(
 /** The calls of a query by all users. `database` is its OID. */
 export function callsIn(reading: Buffer, queryId: bigint, database: number): number {
   const entries = viewOf(reading);
-  let [low, high, calls] = [0, entries.byteLength / ENTRY_BYTES, 0];
+  let low = 0;
+  let high = entries.byteLength / ENTRY_BYTES;
+  let calls = 0;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (entries.getBigInt64(middle * ENTRY_BYTES) < queryId) low = middle + 1;
@@ -97,7 +105,8 @@ function callersIn(entries: DataView, calls: Float64Array): Differences['callers
   calls.forEach((count, index) => {
     if (count === 0) return;
     const at = index * ENTRY_BYTES;
-    const [user, database] = [entries.getUint32(at + AT.user), entries.getUint32(at + AT.database)];
+    const user = entries.getUint32(at + AT.user);
+    const database = entries.getUint32(at + AT.database);
     const databases = callers.get(user) ?? new Map<number, number>();
     callers.set(user, databases.set(database, (databases.get(database) ?? 0) + count));
   });

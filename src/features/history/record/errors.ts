@@ -85,7 +85,8 @@ export class ErrorCounter {
     const found = merged(this.#found.splice(0));
     if (performance.now() - this.#seen.sinceMs > REPEATED.withinMs || this.#seen.messages.size > REPEATED.keysMax)
       this.#seen = { sinceMs: performance.now(), messages: new Map() };
-    const [seen, messages] = [this.#seen.messages, Object.entries(found.messages)];
+    const seen = this.#seen.messages;
+    const messages = Object.entries(found.messages);
     for (const [key, count] of messages) seen.set(key, (seen.get(key) ?? 0) + count);
     return {
       ...found,
@@ -161,7 +162,8 @@ function failedRequest({ statement, database = '' }: LogEntry, message: string):
   // PostgreSQL takes a password in double quotes for a column.
   const [, column] = /^column "(.*)" does not exist/.exec(message) ?? [];
   const isSecret = column !== undefined && hasQuotedSecret(statement ?? '', column);
-  const [kind, text] = [errorKindOf(message), isSecret ? undefined : safeErrorText(message)];
+  const kind = errorKindOf(message);
+  const text = isSecret ? undefined : safeErrorText(message);
   return {
     errors: { [kind]: 1 },
     messages: text === undefined ? {} : { [detailKey(kind, text)]: 1 },

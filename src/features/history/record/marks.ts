@@ -92,7 +92,8 @@ export class MarkKeeper {
     const texts = samples
       .filter(({ value }) => value > 0)
       .map(({ labels: { alert, member } = {} }) => `alert ${alert}${member ? ` on ${member}` : ''}`);
-    const [before, nowMs] = [this.#alerts, Date.now()];
+    const before = this.#alerts;
+    const nowMs = Date.now();
     this.#alerts = new Map(texts.map((text) => [text, before.get(text) ?? nowMs]));
     return [...new Map([...before, ...this.#alerts])].map(([text, at]) => ({
       at_ms: at,
@@ -104,7 +105,8 @@ export class MarkKeeper {
 
   #leaderChange(): readonly Mark[] {
     const { view, journals } = this.#context.cluster();
-    const [term, nowMs] = [view?.leader?.term, performance.now()];
+    const term = view?.leader?.term;
+    const nowMs = performance.now();
     if (this.#leader === undefined || this.#leader.term !== term) this.#leader = { term, sinceMs: nowMs };
     const change = nowMs - this.#leader.sinceMs < EVENTS_MS ? lastRoleChange(storedEventsOf(journals())) : undefined;
     if (change === undefined) return [];

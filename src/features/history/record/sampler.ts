@@ -134,14 +134,16 @@ export class Sampler {
 
   /** Ends the slice that started `at`. */
   async finish(at: number): Promise<{ readonly slice: Slice; readonly activity: ApplicationActivity }> {
-    const [counters, workload] = [await this.#charts(at), await this.#countWorkload()];
+    const counters = await this.#charts(at);
+    const workload = await this.#countWorkload();
     // Errors that slipped into the next slice would make every other slice of an outage look healthy.
     await this.#errors.read();
     const charts = { ...counters, ...workload.charts };
     if ((charts.transactionsPerS?.[this.#context.name] ?? 0) > BUSY_TRANSACTIONS_PER_S)
       this.#busyUntilMs = performance.now() + MINUTE_MS;
     // The statements are read after the log, so that a call that worked before a failure is never counted after it.
-    const [logged, reported] = [this.#errors.take(), this.#poolRefusals.take()];
+    const logged = this.#errors.take();
+    const reported = this.#poolRefusals.take();
     const pooled = this.#isLeader ? reported : {};
     if (logged.failed.length + total(logged.refusals) + total(pooled) > 0) this.#failedAtMs = performance.now();
     await this.#addQueries();
@@ -171,7 +173,8 @@ export class Sampler {
   /** Takes Kornak's own transactions out of the slice, and returns the applications' work. */
   async #addWork(reading: WorkReading): Promise<Series> {
     const agent = { roles: agentRolesOf(this.#member), database: this.#member.config().postgresql.database };
-    const [{ callRates }, nowMs] = [this.#statements, performance.now()];
+    const { callRates } = this.#statements;
+    const nowMs = performance.now();
     const unknown = this.#logins.note(reading.sessions, callRates, nowMs);
     if (unknown.length > 0) await this.#sql('roles', (query) => this.#logins.read(query, unknown, nowMs));
     const calls = this.#logins.byLogin(callRates);
@@ -198,7 +201,9 @@ export class Sampler {
   }
 
   async #charts(at: number): Promise<Sample> {
-    const [before, atMs, values] = [this.#counters, performance.now(), await this.#readCounters()];
+    const before = this.#counters;
+    const atMs = performance.now();
+    const values = await this.#readCounters();
     this.#counters = { atMs, values };
     const seconds = (atMs - (before?.atMs ?? atMs)) / 1000;
     return {

@@ -83,10 +83,12 @@ export class StatementCounter {
     let row = await read();
     // The entries may be from just before the reset, and would then all count again.
     if (last !== undefined && row['reset'] !== last.reset) row = await read();
-    const [reset, totals] = [row['reset'], Buffer.from(String(row['totals']), 'base64')];
+    const reset = row['reset'];
+    const totals = Buffer.from(String(row['totals']), 'base64');
     // A server that has restarted may have loaded another's totals, as after a clone. An update of the extension changes what is read.
     const source = `${extension.started} ${extension.minor}`;
-    [this.#earlier, this.#last] = [last?.totals, { atMs, source, reset, totals }];
+    this.#earlier = last?.totals;
+    this.#last = { atMs, source, reset, totals };
     this.#databases = new Map(Object.entries(extension.names).map(([oid, name]) => [name, Number(oid)]));
     if (last?.source !== source || atMs - last.atMs > BREAK_MS) return undefined;
     const earlier = last.reset === reset ? last.totals : Buffer.alloc(0);

@@ -76,7 +76,9 @@ export class WorkloadCounter {
     counters: Counters,
   ): Promise<Partial<Usage> & { readonly work?: WorkReading }> {
     const row = await selectRow<Row>(query, workloadSql(version));
-    const [last, atMs, totals] = [this.#last, performance.now(), { ...row.totals, ...totalsOf(counters, row.pids) }];
+    const last = this.#last;
+    const atMs = performance.now();
+    const totals = { ...row.totals, ...totalsOf(counters, row.pids) };
     this.#last = { atMs, totals, working: row.working };
     const snapshot = row.snapshot ?? undefined;
     const grown = last === undefined || atMs - last.atMs > MINUTE_MS ? {} : growthOf(last.totals, totals);

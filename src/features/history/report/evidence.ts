@@ -45,7 +45,8 @@ export function evidenceOf(
   { ms, beforeMs }: Observed,
   found: Pick<Evidence, 'queries' | 'blockers' | 'marks' | 'hasProxyFilled'>,
 ): Evidence {
-  const [usages, earlier] = [loads.map((load) => load.usage), loads.map((load) => load.before)];
+  const usages = loads.map((load) => load.usage);
+  const earlier = loads.map((load) => load.before);
   const now = totalsOf(usages, ms);
   const before = beforeMs === 0 ? undefined : totalsOf(earlier, beforeMs, ms);
   const slowdown = slowdownOf(found.queries);
@@ -86,7 +87,8 @@ export function slowdownOf(queries: readonly RankedQuery[]): Slowdown {
   const known = queries.flatMap(({ row: { calls, mean_ms: mean, mean_ms_before: before } }) =>
     mean === null || before === null ? [] : [{ ms: calls * mean, expectedMs: calls * before }],
   );
-  const [ms, expectedMs] = [sum(known.map((it) => it.ms)), sum(known.map((it) => it.expectedMs))];
+  const ms = sum(known.map((it) => it.ms));
+  const expectedMs = sum(known.map((it) => it.expectedMs));
   return { factor: expectedMs === 0 ? 1 : ms / expectedMs, addedMs: ms - expectedMs };
 }
 

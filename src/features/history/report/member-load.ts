@@ -16,7 +16,8 @@ export const MARKS_BEFORE_MS = 2 * MINUTE_MS;
 
 /** `database` limits the queries and the blockers. */
 export async function memberLoad(store: HistoryStore, steps: Steps, database?: string): Promise<MemberLoad> {
-  const [current, before] = [new UsageSum(), new UsageSum()];
+  const current = new UsageSum();
+  const before = new UsageSum();
   const points: MemberLoad['points'][number][] = [];
   const sampledBefore: MemberLoad['sampled_before'][number][] = [];
   let cores = 0;
@@ -31,7 +32,8 @@ export async function memberLoad(store: HistoryStore, steps: Steps, database?: s
       before.add(within(database, slice));
       sampledBefore.push({ at_ms: slice.at, is_leader: slice.is_leader, sampled_ms: slice.sampled_ms });
     }
-  const [usage, earlier] = [current.result(QUERIES_MAX), before.result(2 * QUERIES_MAX)];
+  const usage = current.result(QUERIES_MAX);
+  const earlier = before.result(2 * QUERIES_MAX);
   const keys = new Set(usage.queries.map(({ key }) => key));
   const both = { ...steps, from_ms: periodBefore(steps).from_ms };
   const texts = [...(await textsOf(store, [...keys, ...earlier.queries.map(({ key }) => key)], both)).values()];

@@ -52,7 +52,8 @@ export function rankedQueries(loads: readonly NamedLoad[], observed: Observed): 
       loads.flatMap((load) => load[period].queries.map((query) => ({ ...query, load }))),
       ({ key }) => key,
     );
-  const [current, earlier] = [byKey('usage'), byKey('before')];
+  const current = byKey('usage');
+  const earlier = byKey('before');
   const kept = [...current.values()].flat();
   const all = {
     ms:
@@ -166,7 +167,8 @@ function compared(now: QueryUsage, before: QueryUsage | undefined, { ms, beforeM
     callBefore: { ...callBefore, blocks: callBefore.blocks ?? now.was_blocks },
   };
   if (beforeMs === 0) return { ...common, addedMs: 0, addedCalls: 0, slowdown: 1 };
-  const [{ meanMs, meanMsBefore }, scale] = [common, ms / beforeMs];
+  const { meanMs, meanMsBefore } = common;
+  const scale = ms / beforeMs;
   // A fixed number of workers makes fewer calls when they get slower, and spends the same time.
   const slowerMs = meanMsBefore === null ? 0 : now.calls * (meanMs - meanMsBefore);
   return {

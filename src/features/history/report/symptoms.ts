@@ -91,7 +91,8 @@ function slownessOf(evidence: Evidence): string | undefined {
 function otherTroubles(evidence: Evidence): readonly (string | undefined)[] {
   const { now, before = now } = evidence;
   const clients = (ms = 0): string => roughText(ms / now.ms);
-  const [lag, rollbacks] = [addedLag(evidence), addedRollbacks(evidence)];
+  const lag = addedLag(evidence);
+  const rollbacks = addedRollbacks(evidence);
   const [idleMs, idleMsBefore] = detailOf(evidence, 'idle');
   const errors = errorsText(evidence);
   return [
@@ -123,7 +124,8 @@ function loadText({ now, before = now }: Evidence): string {
 }
 
 function paceText({ now, before = now }: Evidence, unit?: 'statements'): string {
-  const [transactions = 0, transactionsBefore = 0] = [now.counts.transactions, before.counts.transactions];
+  const transactions = now.counts.transactions ?? 0;
+  const transactionsBefore = before.counts.transactions ?? 0;
   // In a database that Kornak shares, its own transactions hide a drop on a quiet server.
   const [name, count, earlier] =
     unit === undefined && now.hasDetails && before.hasDetails && transactions <= 0.7 * transactionsBefore
@@ -135,7 +137,8 @@ function paceText({ now, before = now }: Evidence, unit?: 'statements'): string 
 
 /** 0 unless the queue in PgBouncer has grown much. */
 export function addedQueueMs({ now, before }: Evidence): number {
-  const [ms = 0, earlierMs = 0] = [now.counts.pool_ms, before?.counts.pool_ms];
+  const ms = now.counts.pool_ms ?? 0;
+  const earlierMs = before?.counts.pool_ms ?? 0;
   const isLarge = ms >= QUEUE.factor * earlierMs && ms - earlierMs >= Math.max(QUEUE.ms, QUEUE.clients * now.ms);
   return isLarge && before !== undefined ? ms - earlierMs : 0;
 }

@@ -103,11 +103,15 @@ function withPoolTime(slice: Slice): Slice {
 }
 
 async function* fromFiner(tier: Tier, period: Period): AsyncGenerator<Slice> {
-  let [at, parts]: [number, Slice[]] = [0, []];
+  let at: number = 0;
+  let parts: Slice[] = [];
   for await (const slice of slicesOf(tier.finer, period)) {
     const start = startOf(slice.at, tier.stepMs);
     if (start !== at && parts.length > 0) yield mergedSlice(at, parts, tier);
-    if (start !== at) [at, parts] = [start, []];
+    if (start !== at) {
+      at = start;
+      parts = [];
+    }
     parts.push(slice);
   }
   if (parts.length > 0) yield mergedSlice(at, parts, tier);

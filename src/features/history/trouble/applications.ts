@@ -65,8 +65,10 @@ function bounded(all: readonly Application[]): readonly Application[] {
 }
 
 function nextApplication(before: Application, all: Applications, seen: Observation): Application {
-  const [lockout, suspect] = [lockoutOf(before, all, seen), suspectRefusals(before, all, seen)];
-  const [isLockedOut, isSuspect] = [total(lockout) > 0, total(suspect) > 0];
+  const lockout = lockoutOf(before, all, seen);
+  const suspect = suspectRefusals(before, all, seen);
+  const isLockedOut = total(lockout) > 0;
+  const isSuspect = total(suspect) > 0;
   const presence = nextPresence(before, all, seen, isSuspect ? largestFirst(suspect)[0] : undefined);
   const now = Object.assign({ ...before }, nextWork(before, seen, isLockedOut), presence);
   // Nothing is learned from a lockout, or from a pause that may yet turn out to be one.

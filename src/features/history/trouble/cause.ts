@@ -38,7 +38,8 @@ const NEEDS_WAIT: Readonly<Partial<Record<LoadFinding['kind'], readonly string[]
 };
 
 export function explanationFor(signs: Signs, history: History): Explanation {
-  const [[refusal], [kind]] = [largestFirst(signs.refusals), largestFirst(signs.errors)];
+  const [refusal] = largestFirst(signs.refusals);
+  const [kind] = largestFirst(signs.errors);
   if (refusal !== undefined && total(signs.refusals) >= total(signs.errors)) return describeRefusal(refusal);
   if (kind === undefined) return waitCause(history) ?? unknownCause(history);
   const error = errorCause(kind, signs);

@@ -63,7 +63,8 @@ export function nextPresence(
   seen: Observation,
   refusal: string | undefined,
 ): Pick<Application, 'regularity' | 'streak' | 'pause' | 'last_pause' | 'stops'> {
-  const [{ regularity, last_pause: lastPause, stops }, work] = [application, seen.work[application.key]];
+  const { regularity, last_pause: lastPause, stops } = application;
+  const work = seen.work[application.key];
   const streak = work === undefined ? 0 : application.streak + 1;
   const mayTrickle = application.pause?.is_unexpected === true && streak < TRICKLE.streak;
   if (work !== undefined && !(mayTrickle && work < TRICKLE.workPerS)) {

@@ -70,7 +70,8 @@ export function readingOf(usage: Usage, nameOf = (key: string): string => key, c
   const { login: _, ...errors } = details.errors ?? {};
   const ms = usage.sampled_ms || SLICE_MS;
   const counts: Counts = details.counts ?? {};
-  const [spanMs, callsMs] = [counts.ms ?? ms, counts.calls_ms ?? ms];
+  const spanMs = counts.ms ?? ms;
+  const callsMs = counts.calls_ms ?? ms;
   const rate = (count = 0, overMs = spanMs): number => (1_000 * count) / overMs;
   const withPool = (sessionMs = 0): number => (sessionMs + (counts.pool_ms ?? 0)) / ms;
   const faults = Object.entries(errors).filter(([kind]) => errorKindNamed(kind).mayBeRoutine !== true);

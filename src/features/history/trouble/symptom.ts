@@ -127,7 +127,8 @@ function queuedRequests({ figures }: Reading, { daily }: Usual, limits: Limits):
 /** The sessions that run a statement which is usually quick, and is slow now. */
 function slowRequests(reading: Reading, usual: Usual, limits: Limits): number {
   const added = regularStatements(usual, reading).map(({ name, calls, sessions }) => {
-    const [count = 0, running = 0] = [reading.calls[name], reading.sessions[name]];
+    const count = reading.calls[name] ?? 0;
+    const running = reading.sessions[name] ?? 0;
     const isSlow = running >= count * Math.max(limits.slowS, limits.factor * ratio(sessions, calls));
     return isSlow ? Math.max(0, running - sessions) : 0;
   });
@@ -147,7 +148,9 @@ function stalledRequests(reading: Reading, usual: Usual, limits: Limits): number
 
 /** When the regular work stops, the sessions that became busy at that time have probably taken its connections, whatever they run. */
 function addedClients(reading: Reading, usual: Usual): number {
-  const [{ figures, isPolling }, { recent }, unit] = [reading, usual, workUnit(reading, usual)];
+  const { figures, isPolling } = reading;
+  const { recent } = usual;
+  const unit = workUnit(reading, usual);
   const regular = regularStatements(usual, reading);
   const expected = unit === 'calls' ? sum(regular.map((it) => it.recent_calls)) : recent.transactions;
   if (expected < COLLAPSE[unit]) return 0;

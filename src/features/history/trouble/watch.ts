@@ -81,8 +81,12 @@ export class TroubleWatch {
 
   /** Resolves when `trouble` is up to date. Never rejects. */
   async take(slice: Slice, activity: ApplicationActivity, nameOf?: (key: string) => string): Promise<void> {
-    if (!slice.is_leader)
-      [this.#judgement, this.#explained, this.silences, this.breakages] = [undefined, undefined, null, null];
+    if (!slice.is_leader) {
+      this.#judgement = undefined;
+      this.#explained = undefined;
+      this.silences = null;
+      this.breakages = null;
+    }
     // A server that is too busy to be sampled still logs its errors.
     if (!slice.is_leader || (slice.sampled_ms === 0 && slice.details?.errors === undefined)) return;
     const stored = this.#stored();
@@ -92,8 +96,10 @@ export class TroubleWatch {
     const now = nextState(isBehind ? stored : own, slice, activity, nameOf);
     this.#judgement = now;
     this.#messages = [activity.messages, ...this.#messages].slice(0, now.window.length);
-    if (activity.work !== undefined)
-      [this.silences, this.breakages] = [silencesIn(now.applications, slice), breakagesIn(now.failures)];
+    if (activity.work !== undefined) {
+      this.silences = silencesIn(now.applications, slice);
+      this.breakages = breakagesIn(now.failures);
+    }
     if (this.#isWorthSaving(now, stored, slice.at)) void this.#save(now, slice.at);
     await this.#explain(now, slice.at + SLICE_MS);
   }
@@ -146,7 +152,8 @@ export class TroubleWatch {
   /** It asks again when the period has doubled, which costs an overloaded server little, and a minute after the symptom has changed. */
   async #explain({ sinceMs, symptom }: Judgement, endMs: number): Promise<void> {
     if (sinceMs === undefined || symptom === undefined || this.#isExplaining) return;
-    const [last, period] = [this.#explained, { from_ms: sinceMs, to_ms: endMs }];
+    const last = this.#explained;
+    const period = { from_ms: sinceMs, to_ms: endMs };
     const kind = [symptom.isWaiting, largestFirst({ ...symptom.errors, ...symptom.refusals })[0]].join();
     if (last?.from_ms === sinceMs && endMs - last.to_ms < (last.kind === kind ? last.to_ms - sinceMs : MINUTE_MS))
       return;

@@ -103,7 +103,8 @@ async function compareDerived(
   }
   const [after, copied] = await Promise.all([nextValues(source, sequences), nextValues(here, sequences)]);
   for (const sequence of sequences) {
-    const [theirs, ours] = [after.get(sequence.key), copied.get(sequence.key)];
+    const theirs = after.get(sequence.key);
+    const ours = copied.get(sequence.key);
     if (theirs !== undefined && ours !== undefined)
       findings.push(judgeSequence(sequence, before?.get(sequence.key) ?? theirs, ours, theirs));
   }
@@ -117,7 +118,8 @@ async function compareWritten(
   pairs: readonly Pair[],
   earlier: readonly RelationFinding[],
 ): Promise<readonly RelationFinding[]> {
-  const [found, findings] = [byKey(earlier), [] as RelationFinding[]];
+  const found = byKey(earlier);
+  const findings = [] as RelationFinding[];
   for (const pair of pairs) {
     const { theirs, ours } = pair;
     const { checksum, sums: generated, stamp, source_rows: sourceRows } = found.get(theirs.key) ?? {};

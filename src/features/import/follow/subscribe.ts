@@ -32,7 +32,8 @@ export function copyAndSubscribe(copy: Copy, record: ImportRecord): Promise<Copi
     // This shows now, and not at the finish, whether the user may write a marker.
     await writeMarker(sender);
     await sender(`CREATE PUBLICATION ${name} ${published.length === 0 ? '' : `FOR TABLE ${published.join(', ')}`}`);
-    const [startMs, firstXid] = [clock.bootMs(), await nextXid(sender)];
+    const startMs = clock.bootMs();
+    const firstXid = await nextXid(sender);
     copy.progress({ phase: 'creating the slot', waiting_for: "the source's open transactions" });
     await sender(`SET lock_timeout = ${OPEN_TRANSACTIONS_MS}`);
     const creating = sender(`CREATE_REPLICATION_SLOT ${name}_copy TEMPORARY LOGICAL pgoutput EXPORT_SNAPSHOT`);

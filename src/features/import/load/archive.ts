@@ -131,7 +131,8 @@ export function withDependents(
 
 /** The `chosen` entries, and all that they need. */
 export function withNeeded(entries: Entries, chosen: Entries): Entries {
-  const [byId, ids] = [new Map(entries.map((entry) => [entry.id, entry])), new Set(chosen.map(({ id }) => id))];
+  const byId = new Map(entries.map((entry) => [entry.id, entry]));
+  const ids = new Set(chosen.map(({ id }) => id));
   for (const id of ids) for (const needed of byId.get(id)?.needs ?? []) ids.add(needed);
   return entries.filter(({ id }) => ids.has(id));
 }

@@ -80,7 +80,8 @@ function tokensIn(text: string): readonly Token[] {
 export function mentionsIn(body: string, parameters: readonly string[]): Mentions {
   const text = withoutProse(body);
   const values = READS_TABLES.test(text) ? [] : parameters;
-  const [bare, qualified] = [new Set<string>(), [] as Mentions['qualified'][number][]];
+  const bare = new Set<string>();
+  const qualified = [] as Mentions['qualified'][number][];
   let previous = '';
   for (const { written, names, isQualified, isAlone } of tokensIn(text)) {
     const isValue = isAlone && values.includes(written) && !/^(as|collate)$/.test(previous);

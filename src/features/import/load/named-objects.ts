@@ -33,7 +33,8 @@ export function nameFinder(entries: Entries): (entry: ArchiveEntry) => Entries {
 
 /** Returns a function that gives some entries, and all that they need or name. Its time depends only on the size of its result. */
 function reachFinder(entries: Entries): (start: Entries) => Entries {
-  const [byId, namedBy] = [new Map(entries.map((entry) => [entry.id, entry])), nameFinder(entries)];
+  const byId = new Map(entries.map((entry) => [entry.id, entry]));
+  const namedBy = nameFinder(entries);
   const links = new Map<ArchiveEntry, Entries>();
   return (start) => {
     const reached = new Set(start);

@@ -57,7 +57,8 @@ const REJECTION =
 export async function restoreEntries(load: Load, entries: Entries, ...options: readonly string[]): Promise<void> {
   const passes: { part: ArchiveEntry[]; isOwnerless: boolean }[] = [];
   for (const entry of entries) {
-    const [last, isOwnerless] = [passes.at(-1), load.isOwnerless?.(entry) ?? false];
+    const last = passes.at(-1);
+    const isOwnerless = load.isOwnerless?.(entry) ?? false;
     if (last?.isOwnerless === isOwnerless) last.part.push(entry);
     else passes.push({ part: [entry], isOwnerless });
   }
@@ -77,7 +78,8 @@ export async function restoreEntries(load: Load, entries: Entries, ...options: r
 
 /** It does without --verbose, whose lines would cost more than the objects themselves. */
 export async function restoreLargeObjects({ target, client, options, jobs, path }: Load): Promise<void> {
-  const [list, program] = [join(target.dir, 'large-objects'), target.program('pg_restore')];
+  const list = join(target.dir, 'large-objects');
+  const program = target.program('pg_restore');
   try {
     await runPipeline(
       target,

@@ -77,7 +77,8 @@ export async function readSignature(
 /** A partition that was created again counts as dropped and as added. One that was renamed, detached or altered is another change. */
 export async function readChange(source: Query, known: Signature): Promise<SchemaChange> {
   const current = await readSignature(source, known);
-  const [before, now] = [known.hashes, current.hashes];
+  const before = known.hashes;
+  const now = current.hashes;
   const knownOids = new Set(Object.values(known.partitions).map(({ oid }) => oid));
   const isAdded = (name: string): boolean => {
     const partition = current.partitions[name];

@@ -41,7 +41,8 @@ export function loginFrom(keywords: Keywords): SourceLogin {
   const given = new Map([...keywords].filter(([, value]) => value !== ''));
   if ([...given.values()].some((value) => /\p{Cc}/u.test(value))) throw invalidSource('it has a control character');
   const query = [...keptParameters(given)].map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join('&');
-  const [servers, user] = [serversOf(given), given.get('user')];
+  const servers = serversOf(given);
+  const user = given.get('user');
   if (user === undefined) throw invalidSource('it must name a user');
   const database = encodeURIComponent(given.get('dbname') ?? user);
   return {
@@ -62,7 +63,8 @@ function serversOf(given: Keywords): string {
   if (![1, hosts.length].includes(ports.length) || (addresses ?? hosts).length !== hosts.length)
     throw invalidSource('its lists of hosts, addresses and ports differ in length');
   const servers = hosts.map((host, at) => {
-    const [name, port] = [encodeURIComponent(host), ports[at] ?? ports[0] ?? ''];
+    const name = encodeURIComponent(host);
+    const port = ports[at] ?? ports[0] ?? '';
     return (host.includes(':') ? `[${name.replaceAll('%3A', ':')}]` : name) + (port && `:${port}`);
   });
   return servers.join(',');

@@ -57,18 +57,21 @@ async function open(
   const etcdOptions = await etcdOptionsOf(etcd, PROCESS_CLOCK, systemAuthorities);
   if (etcdOptions.endpoints.length === 0) throw new Refusal(MIGRATE_ERRORS.noEtcd({ fault: 'missing' }));
   const callApi = apiClient({ ...config, userAgent: operatorIdentity() });
-  const [keys, store] = [keysFor(namespace, scope), new EtcdStore(etcdOptions)];
+  const keys = keysFor(namespace, scope);
+  const store = new EtcdStore(etcdOptions);
   const operations = new Operations(store, keys, PROCESS_CLOCK, operatorOrigin());
   return { scope, apiUrl, callApi, keys, store, operations, observer: terminal };
 }
 
 async function start(flags: MigrateFlags, terminal: Terminal): Promise<void> {
   const settings = await readSettings(flags);
-  const [store, findings] = [oldStoreOf(settings.original.map), reviewSettings(settings.converted)];
+  const store = oldStoreOf(settings.original.map);
+  const findings = reviewSettings(settings.converted);
   const access = await open(settings, terminal);
   const plan = await planStart(access, access.apiUrl, settings.converted.map);
   const lines = planLines(access, { ...plan, differences: [...plan.differences, ...findings] }, store);
-  const [question, declined] = ['Pause Patroni and start the migration?', CTL_ERRORS.declined({ action: 'migration' })];
+  const question = 'Pause Patroni and start the migration?';
+  const declined = CTL_ERRORS.declined({ action: 'migration' });
   if (!(await confirmPlan({ lines, question, declined }, flags, terminal))) return;
   const { leader } = await runStart(access, plan);
   terminal.out('Patroni is paused on every member, and etcd v3 is ready. Next:');
@@ -131,7 +134,8 @@ async function printFile(flags: MigrateFlags, terminal: Terminal): Promise<void>
 async function status(flags: MigrateFlags, terminal: Terminal): Promise<void> {
   const access = await open(await readSettings(flags), terminal);
   const state = await readMigration(access);
-  const [{ phase, leader }, obstacle] = [state.migration, finishObstacle(state)];
+  const { phase, leader } = state.migration;
+  const obstacle = finishObstacle(state);
   const members = state.members.map((member) => ({
     name: member.name,
     agent: member.agent ?? null,

@@ -152,7 +152,8 @@ function clientLine(label: string, sessions: Series): readonly string[] {
 
 function rateLine({ rates, rates_before: before }: LoadReport): readonly string[] {
   const rate = (field: keyof Rates, name: string, format = roughText): readonly string[] => {
-    const [value, earlier] = [rates[field], before[field]];
+    const value = rates[field];
+    const earlier = before[field];
     if (value === null || format(value) === format(0)) return [];
     return [`${format(value)} ${name}${earlier === null ? '' : ` (was ${format(earlier)})`}`];
   };
@@ -184,7 +185,8 @@ function notesOf({ gaps, notes }: LoadReport): readonly string[] {
 }
 
 function periodText(period: Period): string {
-  const [from, to] = [time(period.from_ms), time(period.to_ms)];
+  const from = time(period.from_ms);
+  const to = time(period.to_ms);
   return `${from} to ${to.startsWith(from.slice(0, 10)) ? to.slice(11) : to}`;
 }
 

@@ -103,7 +103,8 @@ async function readPart(log: OpenLog, window: LogWindow, bytesMax: number): Prom
   const bytes = await bytesAt(log.file, start, to - start);
   // The first line may be cut, and the last may still be being written.
   const isCut = start > 0 && start !== window.after?.positions[log.id];
-  const [first, last] = [isCut ? bytes.indexOf('\n') + 1 : 0, bytes.lastIndexOf('\n') + 1];
+  const first = isCut ? bytes.indexOf('\n') + 1 : 0;
+  const last = bytes.lastIndexOf('\n') + 1;
   const records = recordsIn(bytes.toString('utf8', first, last), log.style);
   return {
     records: records.filter((record) => isInWindow(record, { ...window, sinceMs })),
@@ -131,7 +132,8 @@ async function rangeOf(
 
 /** Offsets before and after the first entry at `atMs` or later, by binary search. */
 async function bounds(log: OpenLog, atMs: number): Promise<{ low: number; high: number }> {
-  let [low, high] = [0, log.size];
+  let low = 0;
+  let high = log.size;
   while (high - low > BLOCK_BYTES) {
     const middle = Math.floor((low + high) / 2);
     const block = await bytesAt(log.file, middle, BLOCK_BYTES);

@@ -74,7 +74,10 @@ function sumOf(entries: readonly [Entry, ...Entry[]]): QueryRow {
   const totalOf = (field: 'calls' | 'total_ms' | 'rows' | 'hit' | 'read'): number =>
     sum(entries.map((entry) => entry[field]));
   const busiest = entries.reduce((a, b) => (b.total_ms > a.total_ms ? b : a));
-  const [calls, ms, hit, read] = [totalOf('calls'), totalOf('total_ms'), totalOf('hit'), totalOf('read')];
+  const calls = totalOf('calls');
+  const ms = totalOf('total_ms');
+  const hit = totalOf('hit');
+  const read = totalOf('read');
   return {
     query_id: busiest.query_id,
     database: busiest.database,

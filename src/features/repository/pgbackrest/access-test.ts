@@ -33,7 +33,8 @@ export async function testAccess(
     }
   };
   const name = `kornak-access-test-${randomBytes(4).toString('hex')}`;
-  const [beside, inside] = [`archive/${name}`, `archive/${stanza}/${name}`];
+  const beside = `archive/${name}`;
+  const inside = `archive/${stanza}/${name}`;
   const hasStanza = (await run('repo-ls', `archive/${stanza}`)).split('\n').includes('archive.info');
   // pgBackRest creates no stanza in a directory that is not empty, and the key may be unable to delete the test's files.
   const isBeside = !hasStanza && (await isAllowed(writeAndRead(beside)));

@@ -75,7 +75,8 @@ export async function writtenRepository(
   const described = await FILE.read(join(dir, DESCRIPTION));
   if (described !== undefined) return { stanza, ...described };
   // Kornak 0.3 wrote only the configuration.
-  const [bucket, path = ''] = [optionIn(text, 's3-bucket'), optionIn(text, 'path')];
+  const bucket = optionIn(text, 's3-bucket');
+  const path = optionIn(text, 'path') ?? '';
   return { stanza, location: bucket === undefined ? path : `s3://${bucket}${path.replace(/\/$/, '')}` };
 }
 

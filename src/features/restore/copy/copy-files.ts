@@ -42,7 +42,8 @@ export async function extractCopy(local: Instance, extraction: Extraction): Prom
   await removeSettings(local, join(dataDir, AUTO_CONF), isRecoveryParameter);
   const walHome = await walHomeOf(local.dataDir);
   if (walHome === undefined) return;
-  const [walDir, separate] = [join(dataDir, 'pg_wal'), parked(walHome, label)];
+  const walDir = join(dataDir, 'pg_wal');
+  const separate = parked(walHome, label);
   await copy(local, [walDir, separate]);
   await syncAll(separate);
   await rm(walDir, { recursive: true });

@@ -99,7 +99,8 @@ function masked(original: Buffer): Buffer {
 async function maskRecord({ dir, local }: CopyServer, position: Lsn, { segmentBytes }: WalLayout): Promise<boolean> {
   const { runAs: owner } = local.member;
   const offset = Number(position % segmentBytes);
-  const [masks, partial] = [join(dir, MASKS), join(dir, MASKS, 'partial')];
+  const masks = join(dir, MASKS);
+  const partial = join(dir, MASKS, 'partial');
   await ensureDirectory(masks, owner);
   await syncDirectory(dir);
   let isFound = false;

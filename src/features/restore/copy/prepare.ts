@@ -198,7 +198,8 @@ async function recoveryOf(
   const { timeline, restoreCommand, hasGap } = extracted;
   const path = new WalPath({ timeline, history: [] }, BigInt(extracted.segmentBytes));
   const [start = 0n, end] = [extracted.startLsn, extracted.endLsn].map(lsnFromText);
-  const [first, count] = [path.numberAt(start), Math.max(1, path.numberAt(end ?? 0n) - path.numberAt(start))];
+  const first = path.numberAt(start);
+  const count = Math.max(1, path.numberAt(end ?? 0n) - path.numberAt(start));
   const walBytes = count * extracted.segmentBytes;
   const meter = progressMeter(local.context.clock, phase, walBytes);
   return {

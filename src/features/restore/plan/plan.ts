@@ -167,10 +167,8 @@ async function sideEffectNotes(local: Instance, { view, origin, isSeparate }: Su
   if (!isSeparate) return replacementNotes(replication);
   const name = 'shared_preload_libraries';
   const setting = origin.config.value?.parameters[name];
-  const [ours, theirs] = [
-    librariesIn(await memberSetting(local, name)),
-    librariesIn(typeof setting === 'string' ? setting : ''),
-  ];
+  const ours = librariesIn(await memberSetting(local, name));
+  const theirs = librariesIn(typeof setting === 'string' ? setting : '');
   const turnedOff = separationNotes(replication, schedulersAmong([...ours, ...theirs]));
   const missing = theirs.filter((library) => !ours.includes(library)).join(', ');
   return [

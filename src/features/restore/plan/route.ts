@@ -50,8 +50,10 @@ function routeToEnd(catalog: Catalog, target: Target): Route {
   const backup = catalog.backups.findLast((each) => isCalled(each, target.value));
   if (backup === undefined) throw noBackup(`none is named ${target.value}`);
   const path = new WalPath({ timeline: backup.timeline, history: [] }, catalog.segmentBytes);
-  const [start, last] = [path.numberAt(backup.startLsn), path.numberAt(backup.stopLsn - 1n)];
-  const [end, lastSegment] = [endOfWal(catalog, path, start, last + 1), path.nameOf(last)];
+  const start = path.numberAt(backup.startLsn);
+  const last = path.numberAt(backup.stopLsn - 1n);
+  const end = endOfWal(catalog, path, start, last + 1);
+  const lastSegment = path.nameOf(last);
   const lastStoredMs = catalog.segments.get(lastSegment) ?? 0;
   const route = { backup, firstSegment: path.nameOf(start), lastSegment, lastStoredMs, endLsn: path.startOf(end) };
   if (end <= last) throw missing({ ...route, gap: path.nameOf(end) }, target);

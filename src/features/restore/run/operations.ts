@@ -37,7 +37,8 @@ async function begin(
   undoes?: string,
 ): Promise<Run> {
   const journal = { ...fresh, hadPrimary: local.member.status()?.leader !== undefined };
-  const [earlier, run] = [await readRecord(local, 'journal'), unfinishedRestore(await readView(local))];
+  const earlier = await readRecord(local, 'journal');
+  const run = unfinishedRestore(await readView(local));
   await operation.confirm({ data: { run: journal.id } });
   await local.context.clusterStop({ id: journal.id }).announce(earlier?.id === undoes ? undefined : earlier?.id);
   await discardAbandoned(local, earlier, run);
@@ -85,7 +86,8 @@ export async function undoRestore(
   operation: RunningOperation,
 ): Promise<RestoreOutcome> {
   const view = await readView(local);
-  const [kind, last] = [await undoKind(local, view), await switchToUndo(local, view)];
+  const kind = await undoKind(local, view);
+  const last = await switchToUndo(local, view);
   if (kind === 'abort' && confirmed === 'abort') return abort(local, unfinishedRestore(view), operation);
   if (last === undefined)
     throw nothingTo('undo', `${local.context.name} does not keep the data from before the last restore`);

@@ -82,7 +82,8 @@ async function extract(local: Instance, dir: string, { dataDir, tablespaces }: D
     await rm(join(dataDir, 'pg_tblspc', oid), { force: true });
     await symlink(path, join(dataDir, 'pg_tblspc', oid));
   }
-  const [manifest, verify] = [join(dir, 'backup_manifest'), postgresProgram(local, 'pg_verifybackup')];
+  const manifest = join(dir, 'backup_manifest');
+  const verify = postgresProgram(local, 'pg_verifybackup');
   if ((await exists(manifest)) && (await exists(verify)))
     await run(verify, ['--no-parse-wal', '--exit-on-error', `--manifest-path=${manifest}`, dataDir]);
   await run(postgresProgram(local, 'initdb'), ['--sync-only', `--pgdata=${dataDir}`]);

@@ -262,7 +262,8 @@ async function openArchive(
 
 /** Each `stanza-upgrade` begins another database in the stanza. Only a label, a name or a time can lead to an earlier one. */
 export function databaseFor(current: StanzaInfo, request: Partial<RestoreRequest>): StanzaInfo {
-  const [{ target }, named] = [request, namedBackup(request)];
+  const { target } = request;
+  const named = namedBackup(request);
   const fits = (backup: Backup): boolean =>
     named === undefined
       ? target?.kind === 'time' && backup.finishedAtMs <= Date.parse(target.value) && !isEndOnly(backup)

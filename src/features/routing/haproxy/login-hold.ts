@@ -17,7 +17,8 @@ export class LoginHold {
   }
 
   next(keys: RoutingKeys, { leader }: ClusterView, nowMs: number): LoginOrder {
-    const [hold, before] = [currentHold(keys), this.#held];
+    const hold = currentHold(keys);
+    const before = this.#held;
     if (hold?.includesLogins !== true || hold.term !== leader?.term || isDraining(keys, hold.id)) {
       this.#held = undefined;
       return before !== undefined && before.term === leader?.term ? 'release' : undefined;

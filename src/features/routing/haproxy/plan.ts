@@ -217,7 +217,8 @@ function isAt(actual: HostPort, wanted: HostPort, resolve: Situation['resolve'])
 }
 
 function resolved({ name, postgres, api }: RoutedMember, { resolve }: Situation): RoutedMember | undefined {
-  const [[postgresHost], [apiHost]] = [resolve(postgres.host), resolve(api.host)];
+  const [postgresHost] = resolve(postgres.host);
+  const [apiHost] = resolve(api.host);
   if (postgresHost === undefined || apiHost === undefined) return undefined;
   return { name, postgres: { ...postgres, host: postgresHost }, api: { ...api, host: apiHost } };
 }

@@ -35,7 +35,10 @@ const READ_BUFFER = Buffer.alloc(16_384);
 const SUCCESS =
   /^(|New server registered\.|Server deleted\.|(IP changed|no need to change|nothing changed|port changed).*)$/;
 /** Values in the output of "show servers state". */
-const [OP_STOPPED, OP_STOPPING, ADMIN_FORCED_MAINT, ADMIN_FORCED_DRAIN] = ['0', '3', 0x01, 0x08];
+const OP_STOPPED = '0';
+const OP_STOPPING = '3';
+const ADMIN_FORCED_MAINT = 0x01;
+const ADMIN_FORCED_DRAIN = 0x08;
 /** By srv_check_status; all other values are failures. srv_check_result is of no use, because each new check clears it. */
 const CHECK_STATUSES: Readonly<Record<string, Server['lastCheck']>> = {
   0: 'none', // UNK

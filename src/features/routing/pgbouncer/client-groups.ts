@@ -44,7 +44,9 @@ export function largestGroup(rows: readonly JsonRecord[]): ClientGroup | undefin
     const isShared = typeof value === 'string' && value !== '' && group.every((row) => row[column] === value);
     return isShared ? value.slice(0, NAME_CHARS) : undefined;
   };
-  const [user, database, address] = [shared('user'), shared('database'), shared('addr')];
+  const user = shared('user');
+  const database = shared('database');
+  const address = shared('addr');
   if (user === undefined || database === undefined) return undefined;
   const application = shared('application_name');
   return { count: group.length, user, database, application, address: address === 'unix' ? undefined : address };

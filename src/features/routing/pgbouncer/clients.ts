@@ -84,7 +84,8 @@ export function answerPoolClients(context: FeatureContext<'routing'>): void {
     const admin = await AdminConsole.open({ ...login, password: login.password?.reveal() });
     const all = await readPool(admin, context.name).finally(() => admin.close());
     const isAsked = ({ pid }: PoolServer): boolean => question.pids.includes(pid);
-    const [clients, servers] = [all.clients.filter(isAsked), all.servers.filter(isAsked)];
+    const clients = all.clients.filter(isAsked);
+    const servers = all.servers.filter(isAsked);
     await context.keys.update(`clients/${context.name}`, () => ({
       version: 1,
       id: question.id,

@@ -119,7 +119,8 @@ export class PgbouncerDriver implements ProxyDriver {
   async #useNewRoute(admin: AdminConsole, report: ProxyReport): Promise<void> {
     const { view } = this.#context.cluster();
     if (view === undefined) return;
-    const [primary, before] = [runningPrimary(view), this.#reached];
+    const primary = runningPrimary(view);
+    const before = this.#reached;
     this.#reached = primary !== undefined && this.#reaches(primary, report) ? primary : '';
     if (before !== undefined && this.#reached !== '' && this.#reached !== before)
       this.#loginRetryS ??= await admin.setting('server_login_retry');

@@ -40,6 +40,7 @@ export class Preparation {
   discard(): void {
     this.#resumer?.dismiss();
     this.#admin?.close();
-    [this.#resumer, this.#admin] = [undefined, undefined];
+    this.#resumer = undefined;
+    this.#admin = undefined;
   }
 }

@@ -40,7 +40,8 @@ export function advise({ usages, gaps }: Observations, options: AdviceOptions): 
     ),
   ];
   const rows = kinds.flatMap((each) => each.slice(0, limit));
-  const [young, cut] = [unused.length - proven.length, kinds.flat().length - rows.length];
+  const young = unused.length - proven.length;
+  const cut = kinds.flat().length - rows.length;
   const notes = [
     ...missing.map((why) => `Duplicate and unused indexes are not shown, because ${why}.`),
     ...usages.flatMap(skippedNote),

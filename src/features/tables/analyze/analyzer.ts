@@ -83,7 +83,10 @@ export class Analyzer {
   #startAgainIfRetried(nowMs: number): void {
     const before = this.#suspended;
     this.#suspended = this.#member.breaker.list()?.map(({ id }) => id) ?? [];
-    if (before.some((id) => !this.#suspended.includes(id))) [this.#progress, this.#nextMs] = [undefined, nowMs];
+    if (before.some((id) => !this.#suspended.includes(id))) {
+      this.#progress = undefined;
+      this.#nextMs = nowMs;
+    }
   }
 
   #mayRun(): boolean {

@@ -26,7 +26,8 @@ export async function checkColumnOptions({ old, next }: Instances): Promise<void
   );
   const option = /^ALTER .* ALTER COLUMN .* SET \(.*\b(pg_\w+)=/m.exec(stdout)?.[1];
   if (option === undefined) return;
-  const [from, to] = [old.binaries.majorVersion, next.binaries.majorVersion];
+  const from = old.binaries.majorVersion;
+  const to = next.binaries.majorVersion;
   throw new Refusal(
     UPGRADE_ERRORS.notReady({
       reason: `the installed release of PostgreSQL ${to} does not know the column option ${option}, which PostgreSQL ${from} has written`,

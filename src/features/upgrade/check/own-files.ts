@@ -104,7 +104,8 @@ function ownRestoreCommands(local: Instance, { settings }: ServerFiles): readonl
 export async function archiveProblems({ old, newDir }: TrialParts, files: ServerFiles): Promise<readonly Problem[]> {
   const commands = ownRestoreCommands(old, files);
   if (commands.length === 0) return [];
-  const [dir, { runAs }] = [`${old.dataDir}.upgrade-probe`, old.member];
+  const dir = `${old.dataDir}.upgrade-probe`;
+  const { runAs } = old.member;
   const { checkpointTimeline: current } = await controlOf(old, old.dataDir);
   const recent = Array.from({ length: RECENT_TIMELINES }, (_, back) => Math.max(2, current + 1 - back));
   const names = [...new Set([2, ...recent])].map(

@@ -38,7 +38,9 @@ export function whyNoRehearsal({ locksNeeded, lockCapacity }: Facts): string | u
 
 export async function rehearse(upgrade: Omit<PgUpgrade, 'oldDir'>, { largeObjects }: Facts): Promise<Rehearsal> {
   const { old, workshop } = upgrade;
-  const [oldDir, file, fills] = [join(workshop.dir, 'old-data'), join(workshop.dir, 'schema.sql'), workshop.dir];
+  const oldDir = join(workshop.dir, 'old-data');
+  const file = join(workshop.dir, 'schema.sql');
+  const fills = workshop.dir;
   await withMemberLogin(old, (env) => runTool(old, 'pg_dumpall', { args: [...DUMP, `--file=${file}`], env, fills }));
   await workshop.initdb(old, oldDir);
   const options = await workshop.options(old, oldDir, { ...NO_ARCHIVE, fsync: 'off' });

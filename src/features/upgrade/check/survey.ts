@@ -41,7 +41,9 @@ export async function survey(
   progress: (now: TaskProgress) => void,
 ): Promise<Survey> {
   const { context } = local;
-  const [view, from, { to }] = [await readView(local), local.binaries.majorVersion, request];
+  const view = await readView(local);
+  const from = local.binaries.majorVersion;
+  const { to } = request;
   const situation = { view, primary: context.name, from, request };
   const obstacle = firstObstacle(situation);
   if (obstacle !== undefined) throw new Refusal(obstacle);

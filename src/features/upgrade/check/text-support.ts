@@ -61,7 +61,8 @@ export async function tryTextNeeds(
   workshop: Workshop,
   { locales, files }: TextNeeds,
 ): Promise<{ support: TextSupport; missing: readonly string[] }> {
-  const [versions, hashes]: [Record<string, string | null>, Record<string, string>] = [{}, {}];
+  const versions: Record<string, string | null> = {};
+  const hashes: Record<string, string> = {};
   const missing: string[] = [];
   const tryLocales = async (query: Query, encoding: string): Promise<void> => {
     for (const locale of locales.filter((each) => each.encoding === encoding))

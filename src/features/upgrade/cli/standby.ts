@@ -43,7 +43,8 @@ export async function upgradeStandby(command: Command, request: UpgradeRequest):
   };
   await session.dcs.operations(cluster).check({ kind: 'upgrade', parent: process.env[PARENT_VARIABLE] || undefined });
   const reports = await everywhere('check');
-  const [systemId, warnings] = [reports[0]?.system_id, reports.flatMap((report) => report.warnings)];
+  const systemId = reports[0]?.system_id;
+  const warnings = reports.flatMap((report) => report.warnings);
   const isReplaced = systemId !== view.initialize.value && Boolean(view.initialize.value);
   const lines = isReplaced
     ? [
@@ -77,9 +78,11 @@ function isWorking({ data }: Member): boolean {
 async function awaitClones({ session, cluster, view }: Command, isNew: (now: ClusterView) => boolean): Promise<void> {
   const { terminal, dcs } = session;
   const startedMs = terminal.now().getTime();
-  let [idleAtMs, workedAtMs] = [startedMs, startedMs];
+  let idleAtMs = startedMs;
+  let workedAtMs = startedMs;
   for (;;) {
-    const [{ view: now }, nowMs] = [await dcs.read(cluster), terminal.now().getTime()];
+    const { view: now } = await dcs.read(cluster);
+    const nowMs = terminal.now().getTime();
     const done = now.members.filter(({ data }) => isNew(now) && followsLeader(data));
     const names = memberNames(view.members.filter(({ name }) => !done.some((member) => member.name === name)));
     terminal.progress(names === '' ? undefined : `cloning ${names}`);

@@ -62,7 +62,8 @@ export async function pgUpgradeCheck(upgrade: Omit<PgUpgrade, 'oldDir'>): Promis
     { path: join(oldDir, 'postmaster.pid'), mode: 0o600, owner: member.runAs },
     lines.join('\n'),
   );
-  const [{ username }, { superuser }] = [member.config().postgresql.superuser, upgrade.workshop.template];
+  const { username } = member.config().postgresql.superuser;
+  const { superuser } = upgrade.workshop.template;
   const newDir = username === superuser ? upgrade.newDir : await withHiddenLogin(upgrade, username);
   const check = { ...upgrade, oldDir, newDir };
   const args = ['--check', '--retain', `--old-port=${port}`, `--username=${username}`];
@@ -147,16 +148,14 @@ async function failureOf(upgrade: PgUpgrade, program: string, result: ProgramRes
   const { next } = upgrade;
   const { context, member } = next;
   const paths = await outputFiles(upgrade);
-  const [lists, logs] = [
-    await tails(
-      next,
-      paths.filter((path) => path.endsWith('.txt')),
-    ),
-    await tails(
-      next,
-      paths.filter((path) => path.endsWith('.log')),
-    ),
-  ];
+  const lists = await tails(
+    next,
+    paths.filter((path) => path.endsWith('.txt')),
+  );
+  const logs = await tails(
+    next,
+    paths.filter((path) => path.endsWith('.log')),
+  );
   const log = join(context.dir, 'pg_upgrade.log');
   await writeFileIfChanged(
     { path: log, mode: 0o600, owner: member.runAs },

@@ -100,7 +100,8 @@ export function withMemberLogin<T>(
   work: (env: NodeJS.ProcessEnv) => Promise<T>,
 ): Promise<T> {
   const { postgresql } = member.config();
-  const [login, upstream] = [withDefaultOptions(postgresql.superuser), member.server()];
+  const login = withDefaultOptions(postgresql.superuser);
+  const upstream = member.server();
   const options = Object.entries(login.options ?? {}).map(
     ([name, value]) => [`PG${name.replaceAll('_', '').toUpperCase()}`, value] as const,
   );

@@ -171,7 +171,8 @@ export async function recreateReplication(
 /** As of the shutdown. Between a magic number and a checksum, the file has a 16-bit id and an aligned LSN for each origin. */
 async function originPositions(dir: string): Promise<ReadonlyMap<number, string>> {
   const bytes = await readFile(join(dir, 'pg_logical/replorigin_checkpoint'));
-  const [data, isLittle] = [new DataView(bytes.buffer, bytes.byteOffset, bytes.length), endianness() === 'LE'];
+  const data = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const isLittle = endianness() === 'LE';
   const positions = new Map<number, string>();
   for (let at = 4; at + 16 <= bytes.length; at += 16)
     positions.set(data.getUint16(at, isLittle), lsnToText(lsn(data.getBigUint64(at + 8, isLittle))));

@@ -46,7 +46,8 @@ async function spaceProblems(
   indexes: readonly Affected[],
 ): Promise<readonly Problem[]> {
   const largest = indexes.reduce((max, { bytes }) => Math.max(max, bytes), 0);
-  const [dir, needed] = [join(dataDir, 'pg_wal'), largest + totalBytes(indexes)];
+  const dir = join(dataDir, 'pg_wal');
+  const needed = largest + totalBytes(indexes);
   const { bavail, bsize } = await statfs(dir);
   if (bavail * bsize >= needed) return [];
   const reason = `${dir} has ${sizeText(bavail * bsize)} free, and rebuilding the indexes needs ${sizeText(needed)}`;

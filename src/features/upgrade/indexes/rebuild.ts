@@ -188,7 +188,8 @@ export class IndexRebuild {
     const connect = memberSessions(this.#local);
     const later: string[] = [];
     for (const { datname } of await connect('template1', (query) => query(DATABASES))) {
-      const [database, providers] = [String(datname), changedProviders(this.#changes, String(datname))];
+      const database = String(datname);
+      const providers = changedProviders(this.#changes, String(datname));
       if (providers.length === 0) continue;
       const isOpen = left.some((each) => each.database === database && /index|exclusion|partition/.test(each.kind));
       await connect(database, async (query) => {

@@ -30,7 +30,8 @@ export async function undoUpgrade(
   participant: Participant,
 ): Promise<UpgradeOutcome> {
   const { context, signal } = local;
-  const [journal, view] = [await readJournal(local), await readView(local)];
+  const journal = await readJournal(local);
+  const view = await readView(local);
   if (journal?.role !== 'kept' || journal.stage !== 'held' || view.initialize.value !== journal.to.system_id)
     throw new Refusal(
       UPGRADE_ERRORS.nothingTo({

@@ -40,7 +40,8 @@ async function spaceProblems({ member, dataDir, context }: Instance): Promise<re
   const problems: Problem[] = [];
   const remedy = 'free some space, or start all members with the new programs and empty data directories';
   for (const { location, bytes } of await member.sql({ timeoutMs: SQL_MS }, (query) => query(SIZES))) {
-    const [dir, needed] = [resolve(dataDir, String(location)), Number(bytes)];
+    const dir = resolve(dataDir, String(location));
+    const needed = Number(bytes);
     const { bavail, bsize } = await statfs(dir);
     const reason = `${dir} has ${sizeText(bavail * bsize)} free, and the clone needs ${sizeText(needed)}`;
     if (bavail * bsize < needed) problems.push(UPGRADE_ERRORS.layout({ member: context.name, reason, remedy }));

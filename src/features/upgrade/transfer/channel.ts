@@ -9,7 +9,8 @@ import { Refusal } from '../../../system/refusal.ts';
 import { type Instance, within } from '../../copies/instance.ts';
 
 const CIPHER = 'aes-256-gcm';
-const [NONCE_BYTES, TAG_BYTES] = [12, 16];
+const NONCE_BYTES = 12;
+const TAG_BYTES = 16;
 const KEY_MS = 30_000;
 const POLL_MS = 50;
 /** The server makes the key, so that it is in no statement that could be logged. */

@@ -9,7 +9,8 @@ import { copyOwned, readIfPresent } from '../../../system/write-file.ts';
 export async function saveBackupCopies(options: PostgresOptions): Promise<void> {
   const { conf, base } = confNamesOf(options);
   for (const name of [conf, base, 'pg_hba.conf', 'pg_ident.conf']) {
-    const [from, to] = [join(configDirOf(options), name), join(options.dataDir, `${name}.backup`)];
+    const from = join(configDirOf(options), name);
+    const to = join(options.dataDir, `${name}.backup`);
     try {
       const text = await readIfPresent(from);
       if (text !== undefined && text !== (await readIfPresent(to))) await copyOwned(from, to, options.runAs);

@@ -37,7 +37,8 @@ export async function serverFiles(where: ConfigLocation): Promise<ServerFiles> {
   const settings = inEffect(read);
   const pathOf = (setting: string, name: string): string =>
     resolve(configDirOf(where), settings.get(setting)?.value ?? name);
-  const [hba, ident] = [pathOf('hba_file', 'pg_hba.conf'), pathOf('ident_file', 'pg_ident.conf')];
+  const hba = pathOf('hba_file', 'pg_hba.conf');
+  const ident = pathOf('ident_file', 'pg_ident.conf');
   return { hba, ident, settings, all: [...new Set([conf, hba, ident, ...read.map(({ file }) => file)])] };
 }
 

@@ -94,7 +94,8 @@ function formatOf(text: string): Format {
 
 /** Undefined if the text does not have that format. Each argument ends where the next part first appears, so the time is linear. */
 function argumentsIn(text: string, { parts, keys }: Format): ReadonlyMap<string, string> | undefined {
-  const [first = '', last = ''] = [parts[0], parts.at(-1)];
+  const first = parts[0] ?? '';
+  const last = parts.at(-1) ?? '';
   if (!text.startsWith(first) || !text.endsWith(last)) return undefined;
   const values = new Map<string, string>();
   let from = first.length;

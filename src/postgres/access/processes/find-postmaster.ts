@@ -65,7 +65,8 @@ export function worksIn(pid: number, dataDir: string): boolean {
 
 function isSameFile(one: string, other: string): boolean {
   try {
-    const [a, b] = [statSync(one), statSync(other)];
+    const a = statSync(one);
+    const b = statSync(other);
     return a.dev === b.dev && a.ino === b.ino;
   } catch {
     return false;

@@ -24,7 +24,10 @@ export function mentionsSecret(text: string): boolean {
 /** It stops where the end of a string is unclear, as in truncated text. */
 export function withoutStrings(statement: string): string {
   const isQuery = QUERY.test(statement);
-  let [shown, last, beforeLast, end] = ['', '', '', 0];
+  let shown = '';
+  let last = '';
+  let beforeLast = '';
+  let end = 0;
   for (const { kind, text } of sqlTokens(statement)) {
     end += text.length;
     if (kind === 'comment') shown += /['"$]/.test(text) || mentionsSecret(text) ? `/* ${HIDDEN} */` : text;
@@ -33,7 +36,8 @@ export function withoutStrings(statement: string): string {
       const mayBeColumn = isQuery && (/^[\p{L}_]/u.test(text) || statement[end] === '.');
       const isValue = isSecretValue([beforeLast, last, text], mayBeColumn);
       shown += kind === 'string' || kind === 'unclear' || isValue ? HIDDEN_STRING : text;
-      [beforeLast, last] = [last, text];
+      beforeLast = last;
+      last = text;
     }
   }
   return shown;

@@ -57,7 +57,8 @@ async function isLeftBehind(context: JobContext, next: 'standby' | 'replaced'): 
 
 /** Hard links take no time and no space. A file that cannot be linked is recorded too, and so reported as lost. */
 function keep(options: PostgresOptions, names: readonly string[]): Promise<void> {
-  const [walDir, dir] = [join(options.dataDir, 'pg_wal'), join(options.dataDir, BACKLOG_DIR)];
+  const walDir = join(options.dataDir, 'pg_wal');
+  const dir = join(options.dataDir, BACKLOG_DIR);
   return changeBacklog(options, async ({ waiting }) => {
     const files = new Map(waiting);
     for (const name of names) {

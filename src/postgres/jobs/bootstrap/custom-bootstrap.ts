@@ -67,7 +67,8 @@ async function recover(context: JobContext, plan: RecoveryPlan, settings: Server
   const write = (path: string, text: string) => writeFileIfChanged({ path, mode: 0o600, owner: options.runAs }, text);
   // In a file, because restore_command and primary_conninfo may hold secrets.
   const lines = [...plan.settings].map(([name, text]) => confLine(name, text));
-  const [confPath, hbaPath] = [join(options.stateDir, 'bootstrap.conf'), join(options.stateDir, 'bootstrap-hba.conf')];
+  const confPath = join(options.stateDir, 'bootstrap.conf');
+  const hbaPath = join(options.stateDir, 'bootstrap-hba.conf');
   await write(confPath, `${[confLine('include', written.confPath), ...lines].join('\n')}\n`);
   await write(hbaPath, 'local all all reject\n');
   await removeSignals(options);

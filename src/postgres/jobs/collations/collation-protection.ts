@@ -131,7 +131,8 @@ export class CollationProtection {
     if (record === undefined || record.providers.length === 0) return;
     const major = (await directoryVersion(dataDir)) ?? 0;
     const mayBeOld = this.#directory !== record.directory && hasChangedOn(major, record);
-    const [before, libc] = [this.#libc, await installedLibc(deadline)];
+    const before = this.#libc;
+    const libc = await installedLibc(deadline);
     this.#libc = libc;
     // The restart that opens a primary must not close it again, even if PostgreSQL uses another C library than getconf.
     const isChecked = libc === before && wereWorkersStopped;
@@ -191,7 +192,8 @@ export class CollationProtection {
   }
 
   #isUncertain(): boolean {
-    const [record, found] = [this.#record, this.#watch.findings];
+    const record = this.#record;
+    const found = this.#watch.findings;
     if (record === undefined || this.#context?.isEnabled === false || this.#promotion?.isOver === true) return false;
     if (record.needsReindex) return this.#survey.result?.isAffected !== true;
     if (this.hasNewLibrary) return true;
@@ -233,7 +235,8 @@ export class CollationProtection {
 
   /** The indexes are untouched, and either their rebuild cannot begin, or this member was the primary already when its host changed. */
   #prefersHandover(): boolean {
-    const [record, found] = [this.#record, this.#watch.findings];
+    const record = this.#record;
+    const found = this.#watch.findings;
     const { progress, failure } = this.#attempts;
     if (found?.isComplete !== true || progress !== undefined || found.used.some(isMarked)) return false;
     if (failure !== undefined) return true;

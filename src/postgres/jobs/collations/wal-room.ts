@@ -43,7 +43,8 @@ export async function assertWalRoom(query: Query, indexes: readonly IndexFile[])
   const written = indexes.reduce((sum, { bytes }) => sum + bytes, 0);
   const largest = indexes.reduce((most, { bytes, device }) => (device === dev ? Math.max(most, bytes) : most), 0);
   const { bytes, holder } = walGrowth(retention, written);
-  const [free, needed] = [bavail * bsize, bytes + 2 * largest];
+  const free = bavail * bsize;
+  const needed = bytes + 2 * largest;
   if (free < needed)
     throw new Error(
       `the disk of pg_wal has ${sizeText(free)} free, and the rebuild may need ${sizeText(needed)}, including ${sizeText(bytes)} of WAL retained by ${holder}`,

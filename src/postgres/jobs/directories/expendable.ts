@@ -15,7 +15,8 @@ export function isExpendable(record: Facts | undefined): boolean {
 
 /** Segments that were recycled before the record was made are missing. Their commits exist only in the data files. */
 function isAllWalSaved({ fork, end, kept }: Facts): boolean {
-  const [from, to] = [lsnFromText(fork?.lsn ?? ''), lsnFromText(end)];
+  const from = lsnFromText(fork?.lsn ?? '');
+  const to = lsnFromText(end);
   if (kept === null || from === undefined || to === undefined) return false;
   const segmentBytes = kept.bytes / kept.files.length;
   if (!Number.isInteger(segmentBytes) || segmentBytes === 0) return false;

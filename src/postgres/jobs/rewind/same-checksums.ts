@@ -22,7 +22,8 @@ export async function assertChecksumsFit(context: JobContext, from: FollowTarget
 
 /** Uses the replication login, as a clone would. With several hosts, all must lack checksums, because any may be the primary. */
 async function requiresChecksums(context: JobContext, { upstream }: FollowTarget): Promise<boolean> {
-  const [{ options }, deadline] = [context, atMost(context.deadline, ANSWER_MS)];
+  const { options } = context;
+  const deadline = atMost(context.deadline, ANSWER_MS);
   const answers = await Promise.allSettled(
     upstream.host
       .split(',')

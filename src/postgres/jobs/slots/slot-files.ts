@@ -30,7 +30,8 @@ export function snapshotPath(state: Buffer): string {
 export async function putSlotFile(options: PostgresOptions, { name, bytes, snapshot }: SlotState): Promise<void> {
   const dir = join(options.dataDir, 'pg_replslot');
   const wanted = join(dir, name);
-  const [made, former] = [`${wanted}.new.tmp`, `${wanted}.old.tmp`];
+  const made = `${wanted}.new.tmp`;
+  const former = `${wanted}.old.tmp`;
   for (const left of [made, former]) await rm(left, { recursive: true, force: true });
   const dirMode = (await stat(dir)).mode & 0o777;
   if (snapshot !== undefined)

@@ -126,7 +126,10 @@ export class CompatibilityWatch {
     await this.#in(this.#options.database, async (sql, deadline) => {
       const findings = await this.#collations(sql, databases, deadline);
       const concerns = await this.#compare(sql, findings, deadline);
-      if (!this.#isOutdated) [this.#findings, this.#concerns] = [findings, concerns];
+      if (!this.#isOutdated) {
+        this.#findings = findings;
+        this.#concerns = concerns;
+      }
     });
     this.#failures.delete('');
   }

@@ -73,7 +73,8 @@ async function advance(
       // The byte before the offset shows whether a line starts there. The rest of a long line may be a client's text.
       const position = Math.max(0, log.offset - 1);
       const chunk = buffer.subarray(0, (await file.read({ buffer, position })).bytesRead);
-      const [start, end] = [log.offset === 0 ? 0 : chunk.indexOf('\n') + 1, chunk.lastIndexOf('\n') + 1];
+      const start = log.offset === 0 ? 0 : chunk.indexOf('\n') + 1;
+      const end = chunk.lastIndexOf('\n') + 1;
       const hasLineEnd = position + end > log.offset;
       if (!hasLineEnd && chunk.length < CHUNK_BYTES) break;
       ends = [...ends, ...(await realEndsIn(chunk.subarray(start, end), log.format, dataDir))].slice(-CRASHES_MAX);

@@ -197,7 +197,8 @@ export class ServerProbe {
   }
 
   #faultAfter(error: unknown, cause: Cause, sentMs: number): SessionFault | undefined {
-    const [kind, before] = [sessionFaultOf(error), this.#health.fault];
+    const kind = sessionFaultOf(error);
+    const before = this.#health.fault;
     // The agent does not act on an error of the machine, so its time must not count for the other errors.
     const earlier = (before?.kind === 'machine') === (kind === 'machine') ? before : undefined;
     return kind && { ...cause, sinceMs: sentMs, ...earlier, kind, lastMs: sentMs };

@@ -13,7 +13,8 @@ const RETRANSMIT_TIMER = '01:';
 
 /** The consecutive retransmissions of the connection with these ports. If several have them, the lowest count. */
 export function retransmissionsIn(table: string, localPort: number, remotePort: number): number {
-  const [local, remote] = [portSuffix(localPort), portSuffix(remotePort)];
+  const local = portSuffix(localPort);
+  const remote = portSuffix(remotePort);
   const counts = table
     .split('\n')
     .filter((line) => line.includes(remote))
@@ -45,7 +46,8 @@ export class Retransmissions {
     const before = this.#stalls;
     this.#stalls = new Map();
     for (const { pid, row } of answer.senders) {
-      const [lsn, last] = [row.writeLsn, before.get(pid)];
+      const lsn = row.writeLsn;
+      const last = before.get(pid);
       if (lsn !== undefined && lsn < (answer.flushLsn ?? lsn))
         this.#stalls.set(pid, last?.lsn === lsn ? last : { lsn, sinceMs: nowMs });
     }

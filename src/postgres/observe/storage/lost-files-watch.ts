@@ -96,7 +96,8 @@ export class LostFilesWatch {
 
   /** Takes each observation. A server is watched from its first answer on. */
   consider({ data, postmaster, sql }: Pick<LocalPostgres, 'data' | 'postmaster' | 'sql'>): void {
-    const [status, isStopping] = [known(sql), this.#isStopping];
+    const status = known(sql);
+    const isStopping = this.#isStopping;
     if (postmaster === undefined || status === undefined || this.#facts?.controlFile === undefined) return;
     // A slow disk can leave the last look older than this server, and even than its data.
     if (this.#watched === undefined && pidFrom(this.#facts.pidFile) !== postmaster.pid) return;

@@ -14,7 +14,8 @@ const SAMPLE_FILES = 2_000;
 
 /** The directories that hold databases: `base`, and those in the tablespaces. */
 export async function databaseRoots(dataDir: string): Promise<readonly string[]> {
-  const [roots, links] = [[join(dataDir, 'base')], join(dataDir, 'pg_tblspc')];
+  const roots = [join(dataDir, 'base')];
+  const links = join(dataDir, 'pg_tblspc');
   for (const link of await namesIn(links))
     for (const name of await namesIn(join(links, link)))
       if (/^PG_\d+_\d+$/.test(name)) roots.push(join(links, link, name));

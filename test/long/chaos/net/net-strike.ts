@@ -94,7 +94,9 @@ function jumpClock({ victim, fault }: FaultContext): Undo {
 }
 
 async function switchOver(context: FaultContext): Promise<void> {
-  const [cluster, victim, leader] = [context.cluster, context.victim.member, (await primaryOf(context))?.member];
+  const cluster = context.cluster;
+  const victim = context.victim.member;
+  const leader = (await primaryOf(context))?.member;
   // A refusal or an unreachable member is an acceptable outcome.
   const candidate = victim === leader ? [] : ['--candidate', victim.name];
   await victim.ctl('switchover', cluster.scope, '--leader', leader?.name ?? victim.name, ...candidate, '--force');

@@ -39,7 +39,9 @@ const APART_MS = 15_000;
 export function disturbancesOf(seed: number, minutes: number): readonly Disturbance[] {
   const chance = new Chance(seed);
   const endMs = minutes * MINUTE_MS;
-  const [ofLoad, ofHangs, ofElections] = [chance.fork(), chance.fork(), chance.fork()];
+  const ofLoad = chance.fork();
+  const ofHangs = chance.fork();
+  const ofElections = chance.fork();
   const hangs = hangsOf(ofHangs, endMs);
   const all: readonly Disturbance[] = [
     ...starvations(ofLoad, endMs),

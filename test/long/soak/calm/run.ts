@@ -110,12 +110,11 @@ async function disturbed(cluster: TestCluster, order: CalmOrder): Promise<CalmRe
   const { seed, minutes, signal, mode, say } = order;
   const writer = new CountingWriter(cluster);
   await writer.start();
-  const [starts, term, raftTermBefore] = [
-    await startsOf(cluster),
-    await readKey(cluster.etcd, cluster.keyPath('leader')),
-    await raftTerm(cluster.etcd),
-  ];
-  const [beganMs, sinceMs] = [performance.now(), Date.now()];
+  const starts = await startsOf(cluster);
+  const term = await readKey(cluster.etcd, cluster.keyPath('leader'));
+  const raftTermBefore = await raftTerm(cluster.etcd);
+  const beganMs = performance.now();
+  const sinceMs = Date.now();
   const disturber = new Disturber(cluster.etcd, signal);
   await disturber.all(disturbancesOf(seed, minutes), minutes * MINUTE_MS);
   const tookMs = performance.now() - beganMs;

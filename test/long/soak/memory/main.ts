@@ -27,8 +27,10 @@ function say(line: string): void {
 
 async function main(): Promise<number> {
   const { mode } = values;
-  const [changes, clients] = [Number(values.changes), Number(values.clients)];
-  const [minutes, warmMinutes] = [Number(values.minutes), Number(values['warm-minutes'])];
+  const changes = Number(values.changes);
+  const clients = Number(values.clients);
+  const minutes = Number(values.minutes);
+  const warmMinutes = Number(values['warm-minutes']);
   const isSense = Number.isInteger(changes) && changes > 0 && Number.isInteger(clients) && clients >= 0;
   if (!isSyncMode(mode) || !isSense || !(warmMinutes > 0 && minutes > warmMinutes)) {
     process.stderr.write(USAGE);

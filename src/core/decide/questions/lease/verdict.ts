@@ -95,7 +95,8 @@ function whileSilent(ctx: Context): LeaseVerdict {
   if (silentMs <= ctx.config.healthTimeoutMs || mayContinueRecovery(ctx, silentMs)) return RENEW;
   const rejected = rejectedAgent(ctx);
   if (rejected !== undefined && betterOff(ctx, rejected).length === 0) return RENEW;
-  const [{ refusal }, seconds] = [health.server, Math.round(silentMs / 1000)];
+  const { refusal } = health.server;
+  const seconds = Math.round(silentMs / 1000);
   if (refusal !== undefined) return withhold(`PostgreSQL has failed its health checks for ${seconds} s: ${refusal}`);
   return withhold(`PostgreSQL has not answered for ${seconds} s`);
 }

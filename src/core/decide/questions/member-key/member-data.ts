@@ -127,7 +127,8 @@ function positions(ctx: Context): Partial<MemberData> {
 }
 
 function freeSpaceOf(ctx: Context): Pick<KornakCapabilities, 'walFreeMiB' | 'walRoomMiB'> {
-  const [free, room] = [walFreeMiB(ctx), walRoomMiB(ctx)];
+  const free = walFreeMiB(ctx);
+  const room = walRoomMiB(ctx);
   if (free === undefined || room === undefined) return {};
   return { walFreeMiB: free, ...(!similarFreeSpace(free, room) && { walRoomMiB: room }) };
 }

@@ -25,7 +25,8 @@ export function loginTargets({ cluster, self }: Observation): readonly LoginTarg
 
 /** The leader, if it is running as the primary and this standby does not stream. It soon decides whether to continue without its standbys. */
 export function unreachedLeader({ cluster, postgres }: Observation): string | undefined {
-  const [view, sql] = [known(cluster), known(postgres.sql)];
+  const view = known(cluster);
+  const sql = known(postgres.sql);
   const leader = view && leaderMember(view);
   if (sql?.kind !== 'standby' || sql.upstream === undefined || sql.receiver !== undefined) return undefined;
   return leader?.data.state === 'running' && leader.data.role === 'primary' ? leader.name : undefined;

@@ -153,7 +153,8 @@ export function yieldIfLagging(ctx: Context): Ruling | undefined {
 export function yieldIfOnOldTimeline(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || !ctx.config.checkTimeline || isNamed(ctx, it.view)) return undefined;
-  const [own, cluster] = [it.standby.timeline, clusterTimeline(it.view)];
+  const own = it.standby.timeline;
+  const cluster = clusterTimeline(it.view);
   if (!isOnOldTimeline(ctx.me, it.view, own)) return undefined;
   return {
     why: `not acquiring the leader lock: on timeline ${own} while the cluster is on timeline ${cluster}, and check_timeline is on`,

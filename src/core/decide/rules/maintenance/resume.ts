@@ -53,7 +53,8 @@ export function armGuardAgain(ctx: Context): Ruling | undefined {
 
 /** Rule Y86. */
 export function clearGuardedMarker(ctx: Context): Ruling | undefined {
-  const [{ guard }, mark] = [ctx.obs, markOfData(ctx)];
+  const { guard } = ctx.obs;
+  const mark = markOfData(ctx);
   if (ctx.paused || mark === undefined || ctx.held === undefined || ctx.held.unguarded) return undefined;
   // I9: if the marker were deleted first, the others would count on a guard that is not armed.
   if (guard.kind !== 'armed' || guard.term !== ctx.held.term) return undefined;

@@ -46,7 +46,8 @@ export async function init(named: string | undefined, flags: InitFlags, session:
   const { terminal } = session;
   const cluster = namedCluster(named, session);
   const { view } = await readExisting(cluster, session);
-  const [dir, now] = [tlsDirectory(cluster, flags.dir), terminal.now()];
+  const dir = tlsDirectory(cluster, flags.dir);
+  const now = terminal.now();
   const { authority, isStored } = await authorityFor(cluster, dir, flags, session);
   const hosts = await hostsOf(view, flags, session);
   const pairs = new Map<string, KeyPair>(isStored ? [] : [[join(dir, 'ca'), authority]]);

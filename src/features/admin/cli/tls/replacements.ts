@@ -97,7 +97,8 @@ function otherHostDefect({ hosts, certificate, services }: Entry, pair: KeyPair,
       .slice(0, 1)
       .flatMap((each) => summaryOf(each).hosts)
       .filter((host) => !LOOPBACK_HOSTS.includes(host));
-  const [current, [offered]] = [namesIn(certificate), certificatesIn(pair.certificate)];
+  const current = namesIn(certificate);
+  const [offered] = certificatesIn(pair.certificate);
   const isClient = namesIn(pair.certificate).length === 0 && !services.includes('etcd-server');
   if (hosts.length > 0 || offered === undefined || isClient) return undefined;
   return current.some((host) => validityDefect(offered, [host], now) === undefined)

@@ -81,7 +81,8 @@ function poolCause(evidence: Evidence): Cause | undefined {
     stage: STAGES.effect,
     ms: 0,
   });
-  const [holder, idler] = [leaderOf(evidence, 'active', 'idle'), leaderOf(evidence, 'idle')];
+  const holder = leaderOf(evidence, 'active', 'idle');
+  const idler = leaderOf(evidence, 'idle');
   if (holder === undefined || holder.value < ms / 2)
     return effect(
       `${waited}. ${extent}`,

@@ -67,7 +67,8 @@ export function starvedMember(evidence: Evidence): LoadFinding | undefined {
       hint: 'The machine has used up its CPU credits, or its host is overloaded.',
     };
   if (now.busy < STARVED.busy || now.others < STARVED.others) return undefined;
-  const [threads, threadsBefore] = [otherThreads(load.usage), otherThreads(load.before)];
+  const threads = otherThreads(load.usage);
+  const threadsBefore = otherThreads(load.before);
   const isCrowded = threads >= Math.max(CROWDED.factor * threadsBefore, threadsBefore + CROWDED.perCore * load.cores);
   if (!isCrowded && now.others - before.others < STARVED.addedOthers) return undefined;
   return {
@@ -120,7 +121,8 @@ export function machineCauses(evidence: Evidence): readonly Cause[] {
 
 function checkpointFinding({ now, before, marks }: Evidence): LoadFinding | undefined {
   const own = OWN_CHECKPOINTS * marks.filter(({ kind }) => kind !== 'alert' && kind !== 'settings').length;
-  const [count = 0, earlier = 0] = [now.counts.checkpoints, before?.counts.checkpoints];
+  const count = now.counts.checkpoints ?? 0;
+  const earlier = before?.counts.checkpoints ?? 0;
   if (
     before?.hasDetails !== true ||
     count - own < Math.max(CHECKPOINTS.least, now.ms / CHECKPOINTS.everyMs, 3 * earlier)

@@ -94,7 +94,8 @@ export function changedWork({ call, callBefore, row, isUncounted }: RankedQuery)
     const value = call[name] ?? 0;
     return before !== undefined && value >= Math.max(2 * before, before + MORE[name]) ? value - before : 0;
   };
-  const [blocks, temp] = [growth('blocks', callBefore.blocks), growth('temp', callBefore.temp ?? 0)];
+  const blocks = growth('blocks', callBefore.blocks);
+  const temp = growth('temp', callBefore.temp ?? 0);
   if (growth('rows', callBefore.rows) > 0) return 'rows';
   if (blocks + temp > 0) return blocks > temp ? 'blocks' : 'temp';
   if ((call.jit_ms ?? 0) >= (row.mean_ms ?? Infinity) / 2) return 'jit_ms';
@@ -165,7 +166,9 @@ function workHint(query: RankedQuery, evidence: Evidence): string {
 
 /** A block holds hundreds of dead rows, so the time of a call can grow much faster than its blocks. */
 function mayReadDeadRows(query: RankedQuery): boolean {
-  const [work, { blocks = 0 }, { blocks: before = Infinity }] = [changedWork(query), query.call, query.callBefore];
+  const work = changedWork(query);
+  const { blocks = 0 } = query.call;
+  const { blocks: before = Infinity } = query.callBefore;
   return work === 'blocks' || (work === undefined && blocks >= DEAD_ROWS.blocksFactor * before + MORE.blocks);
 }
 

@@ -21,7 +21,8 @@ const SLOW_STANDBY = { ms: 10, factor: 3 };
 /** 0 unless it is a cause. `hasChanged` is false if the period as a whole was like the one before. */
 export function addedWait(evidence: Evidence, wait: string, hasChanged: boolean): number {
   const { now, before, wasIdle } = evidence;
-  const [waitedMs, expectedMs] = [now.waits[wait] ?? 0, expectedWait(evidence, wait)];
+  const waitedMs = now.waits[wait] ?? 0;
+  const expectedMs = expectedWait(evidence, wait);
   const addedMs = waitedMs - expectedMs;
   const dominance = dominanceOf(now, wait);
   if (wait !== 'IO' && dominance >= 1 && waitedMs >= Math.max(WAIT.ms, now.activeMs / 2)) return Math.max(1, addedMs);
@@ -52,7 +53,9 @@ export function leadingEvent({ now, before }: Evidence, types: RegExp): string {
 
 export function waitCauses(evidence: Evidence, hasChanged: boolean): readonly Cause[] {
   const msOf = (wait: string): number => addedWait(evidence, wait, hasChanged);
-  const [lockMs, standbyMs, internalMs] = [msOf('Lock'), msOf('SyncRep'), msOf('LWLock')];
+  const lockMs = msOf('Lock');
+  const standbyMs = msOf('SyncRep');
+  const internalMs = msOf('LWLock');
   // A commit keeps its locks while it waits for a standby, so the standby also explains the queue behind it.
   const isBehindStandby = evidence.blockers[0]?.state === AWAITS_STANDBY && (standbyMs > 0 || isStandbySlow(evidence));
   const commitMs = standbyMs + (isBehindStandby ? lockMs : 0);
