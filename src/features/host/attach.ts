@@ -96,7 +96,7 @@ function update({ host, member, store }: Attached, state: StateMessage): void {
     host.configure(state.setup);
   }
   if (isChanged) host.changed();
-  send({ kind: 'ack', metrics: state.skipsMetrics === true ? '' : host.metrics(), isBusy: host.isBusy });
+  send({ kind: 'ack', metrics: state.skipsMetrics ? '' : host.metrics(), isBusy: host.isBusy });
 }
 
 async function answer({ host }: Attached, id: number, request: FeatureRequest): Promise<void> {

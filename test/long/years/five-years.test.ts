@@ -151,7 +151,7 @@ describe.skipIf(installedMissing() !== undefined || !canFakeTime() || !HAS_PGBAC
     });
 
     test("only warns about the dashboard's certificate, and keeps reminding", async () => {
-      const { findings, notes = [] } = await doctor();
+      const { findings, notes } = await doctor();
       expect(findings.filter(({ severity }) => severity === 'critical')).toEqual([]);
       expect(findings.filter(({ id }) => id === 'certificate-expiring')).toMatchObject(
         cluster.nodes.map(() => ({ summary: expect.stringContaining('dashboard.crt') as string })),

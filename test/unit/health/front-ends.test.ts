@@ -221,7 +221,7 @@ test.each([false, true])(
 );
 
 test.each(CONDITION_NAMES)('on a cluster from setup, the fix of %s edits no file that setup overwrites', (name) => {
-  const { findings, notes = [] } = diagnose({ ...snapshotAfter(CAUSES[name]), isFromSetup: true, hasSetupEtcd: true });
+  const { findings, notes } = diagnose({ ...snapshotAfter(CAUSES[name]), isFromSetup: true, hasSetupEtcd: true });
   const fixes = [...findings, ...notes].flatMap(({ fix, commands }) => [fix, ...commands]).join('\n');
   expect(fixes).not.toMatch(
     /kornakctl reload|in the file of|its file\b|kornak\.yml|etcd3\.|--auto-compaction|routing forget|systemctl (kill|restart) /,
