@@ -21,7 +21,7 @@ const cacheFile = (): string => join(dir, readdirSync(dir)[0] ?? 'missing');
 /** A file that is written again gets another inode. */
 const cacheInode = (): number => statSync(cacheFile()).ino;
 
-function ctl(args = ['history'], env = {}): string {
+function ctl(args = ['doctor'], env = {}): string {
   const options = { env: { TMPDIR: scratch.root, ...env } };
   const { status, stdout, stderr } = scratch.run(join(scratch.root, 'bin/kornakctl'), args, options);
   expect({ status, stderr }).toEqual({ status: 7, stderr: '' });
@@ -86,14 +86,15 @@ test.each([{ TMPDIR: '/no/such/directory' }, { NODE_DISABLE_COMPILE_CACHE: '1' }
   'runs without a cache: %o',
   (env) => {
     const before = scratch.list();
-    expect([ctl(['history'], env), scratch.list()]).toEqual(['every', before]);
+    expect([ctl(['doctor'], env), scratch.list()]).toEqual(['every', before]);
   },
 );
 
 test.each([
   ['list', 'list'],
   ['-c a.yml -k --dcs-url=etcd3://a list -e', 'list'],
-  ['-c list history', 'every'],
+  ['history', 'list'],
+  ['-c list doctor', 'every'],
   ['backup list', 'every'],
   ['--help list', 'every'],
 ])('kornakctl %s starts the bundle for %s', (line, bundle) => {

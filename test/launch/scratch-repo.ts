@@ -43,6 +43,7 @@ export function buildScratchRepo(): ScratchRepo {
     'tsconfig.base.json',
     '.oxlintrc.json',
     'scripts/layers.oxlint.json',
+    'scripts/lint-rules.mjs',
     'sim/tsconfig.json',
   ];
   for (const path of [...settings, ...layers().map((name) => `src/${name}/tsconfig.json`)]) {
