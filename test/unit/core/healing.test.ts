@@ -837,6 +837,14 @@ test.each([
   expect(ruled({ postgres: standby({ upstream, timeline: 2, replayStall }) }, idle).problem?.code).toBe(code);
 });
 
+test.each(['clone', 'rewind'])('after a %s, the member no longer asks to stay out of /sync', (kind) => {
+  const syncWatch = { ...memory().syncWatch, leaving: { sinceMs: NOW_MS, atMs: NOW_MS } };
+  const job = { kind, from: undefined } as Job;
+  const ended = { job, outcome: { kind: 'done' }, startedMs: NOW_MS, endedMs: NOW_MS } as const;
+  const stopped = postgres({ postmaster: undefined });
+  expect(ruled({ postgres: stopped, ended }, { syncWatch }).memory.syncWatch.leaving).toBeUndefined();
+});
+
 test('a clone that does not fit is reported once, and stays published until one gets past the check', () => {
   const empty = postgres({ postmaster: undefined, data: { kind: 'empty' } });
   const job = { kind: 'clone', from: undefined } as Job;

@@ -221,6 +221,15 @@ describe('forced checkpoints', () => {
     expect(forces({ senders: [], sync: names('') }, { ...alone, members: [member('a')] }, promoted)).toBe(true);
   });
 
+  test('with require_standby, it is not deferred while a member waits for it to run pg_rewind', () => {
+    const required = { ...alone, config: config({ synchronous_mode: true, kornak: { require_standby: true } }) };
+    const kornak = { protocol: 1, can: [], healing: { rung: 'rewind', tries: 1, why: 'timeline diverged' } };
+    const members = [member('a'), member('c', { state: 'stopped', kornak })];
+    const status = { senders: [], sync: names('c') };
+    expect(forces(status, required, promoted)).toBe(false);
+    expect(forces(status, { ...required, members }, promoted)).toBe(true);
+  });
+
   test('a spread checkpoint is hurried once, and only where it prevents the proof', () => {
     const { syncWatch } = leading(unproven, alone).memory;
     const unread = { why: syncWatch.unread?.why ?? '', sinceMs: NOW_MS - 500, isReported: false };

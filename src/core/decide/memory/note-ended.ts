@@ -113,6 +113,11 @@ function noteRefusal(mem: Memory, ended: FinishedJob): Noted {
   return { memory, events: news === undefined ? [] : [failed(ended)] };
 }
 
+/** A repaired member can be synchronous at once. Its request to leave /sync might otherwise stay published for `loop_wait`. */
+function afterRepair(mem: Memory): Memory {
+  return { ...mem, syncWatch: { ...mem.syncWatch, leaving: undefined } };
+}
+
 function noteClone(before: Memory, ended: FinishedJob): Noted {
   if (spaceRefusal(ended.outcome) !== undefined) return noteRefusal(before, ended);
   const mem = { ...before, asideRefused: undefined };
@@ -122,7 +127,7 @@ function noteClone(before: Memory, ended: FinishedJob): Noted {
     return { memory: retryLater({ ...mem, cloneTries }, ended, cloneTries), events: [failed(ended)] };
   }
   const memory = {
-    ...mem,
+    ...afterRepair(mem),
     cloneTries: 0,
     unprovenClones: mem.unprovenClones + 1,
     cloneWantedMs: undefined,
@@ -187,7 +192,7 @@ function noteRewind(before: Memory, ended: FinishedJob): Noted {
   const reclone = mem.reclone?.cause === 'refused' ? undefined : mem.reclone;
   const memory = { ...mem, role: 'replica' as RoleSeen, startTries: 0, rewindTries, recorded: undefined, reclone };
   return {
-    memory,
+    memory: afterRepair(memory),
     events: [
       event('member.rewound', 'pg_rewind completed; run "kornakctl divergence" to see what was discarded', ended),
     ],

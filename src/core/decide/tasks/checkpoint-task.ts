@@ -1,4 +1,5 @@
 // When the leader forces a checkpoint. During one, the checkpointer can turn the wait for standbys neither on nor off.
+import { holdsCommits } from '../../model/alone.ts';
 import { SPREAD_PROOF_SINCE } from '../../model/local-postgres.ts';
 import type { Context } from '../context/context.ts';
 import { LIMITS } from '../context/limits.ts';
@@ -12,11 +13,17 @@ const DEFER_MS = 5_000;
 const HURRY_AFTER_MS = 500;
 const HURRY_AGAIN_MS = 30_000;
 
+/** Commits wait for a standby, and a member cannot become one until the checkpoint lets it run pg_rewind. */
+function commitsWaitForRewind({ config, view }: Context): boolean {
+  const members = view?.members ?? [];
+  return holdsCommits(config, view) && members.some(({ data }) => data.kornak?.healing?.rung === 'rewind');
+}
+
 /** `synchronous_standby_names` is about to become empty or non-empty, or the checkpointer has yet to read that. */
 function needsCheckpointer({ ctx, primary: { sync, senders } }: Leading): boolean {
   if (ctx.config.synchronousMode === 'off') return false;
   if (!sync.checkpointerAgrees) return true;
-  if (ctx.config.synchronousModeStrict) return sync.names === '';
+  if (ctx.config.synchronousModeStrict || commitsWaitForRewind(ctx)) return sync.names === '';
   if (sync.names === '') return runningOthers(ctx).some(({ data }) => data.role === 'replica');
   return !senders.some(({ state, syncPriority }) => state === 'streaming' && syncPriority > 0);
 }
