@@ -32,3 +32,24 @@ test.each([
   expect(finding(change, 'commits_blocked')).toBeUndefined();
   expect(finding(change, 'no_sync_standby')?.summary).toContain('stored only on the primary');
 });
+
+function findingsOfOneMember(roster) {
+  const gone = { isGone: true } as const;
+  const snapshot = snapshotAfter({ ...CAUSES.no_sync_standby, b: gone, c: gone });
+  const members = snapshot.members.filter(({ name }) => name === 'a');
+  const view = { ...snapshot.view!, status: { ...snapshot.view!.status, retainSlots: [] } };
+  return verdictOf({ ...snapshot, view, members, roster }).findings;
+}
+
+test('a cluster that never had a second member gets only a warning, with advice that edit-config accepts', () => {
+  const findings = findingsOfOneMember([{ name: 'a' }]);
+  expect(findings.map(({ alert }) => alert)).not.toContain('no_sync_standby');
+  expect(findings.find(({ alert }) => alert === 'sync_degraded')?.hint).toContain('synchronous_mode=false');
+});
+
+test.each([[[{ name: 'a' }, { name: 'b' }]], [undefined]])(
+  'with the roster %j, a last member is critical',
+  (roster) => {
+    expect(findingsOfOneMember(roster).map(({ alert }) => alert)).toContain('no_sync_standby');
+  },
+);

@@ -49,7 +49,7 @@ export const REPLICATION_CONDITIONS = {
     heldWith: 'sync_degraded',
     detect: wholeCluster((snapshot) => {
       const isCloning = topologyOf(snapshot).members.some(({ state }) => isBeingCreated(state));
-      const found = isHeld(snapshot) ? [] : lostStandbys(1, snapshot);
+      const found = isHeld(snapshot) || hasOneMember(snapshot) ? [] : lostStandbys(1, snapshot);
       return isCloning && found?.length !== 0 ? undefined : found;
     }),
   },
@@ -95,6 +95,25 @@ function isHeld({ view }: Snapshot): boolean {
   return !['off', 'local'].includes(leaderMember(view)?.data.kornak?.synchronousCommit ?? 'on');
 }
 
+/** Synchronous mode is the default, so nobody may have asked for a standby. Only the roster knows the members that were lost long ago. */
+function hasOneMember(snapshot: Snapshot): boolean {
+  const { leader, members, missing } = topologyOf(snapshot);
+  const isKnown = snapshot.view !== undefined && snapshot.roster !== undefined && leader !== undefined;
+  return isKnown && members.length === 1 && missing.length === 0;
+}
+
+function missingStandbyFix(snapshot: Snapshot): Fix {
+  if (hasOneMember(snapshot))
+    return {
+      fix: 'The cluster has only one member. Add a replica, or turn synchronous mode off until you do.',
+      commands: [ctl('edit-config', snapshot.cluster, '-s', 'synchronous_mode=false')],
+    };
+  return {
+    fix: 'Start or repair the replicas, and check that they are not tagged nosync. If the cluster has too few, lower synchronous_node_count.',
+    commands: [ctl('list', snapshot.cluster)],
+  };
+}
+
 /** A new cluster's replicas must be cloned before they become synchronous, which is no reason to notify anyone. */
 function lostStandbys(limit: number, snapshot: Snapshot): Symptoms {
   const found = fewerStandbysThan(limit, snapshot);
@@ -127,8 +146,7 @@ function fewerStandbysThan(limit: number, snapshot: Snapshot): Symptoms {
       evidence: [
         `synchronous_node_count is ${wanted}, and ${holdingSetting(config)} is ${synchronousModeStrict || config.requireStandby}`,
       ],
-      fix: 'Start or repair the replicas, and check that they are not tagged nosync. If the cluster has too few, lower synchronous_node_count.',
-      commands: [ctl('list', snapshot.cluster)],
+      ...missingStandbyFix(snapshot),
       ...(count === 0 && mayContinueAlone(snapshot) && continueAloneFix(snapshot)),
     },
   ];
