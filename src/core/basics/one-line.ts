@@ -8,7 +8,10 @@ export function oneLine(text: string): string {
   );
 }
 
-/** Like `oneLine`, but it keeps line breaks and tabs. The text can then not control a terminal, and JSON keeps its value. */
+/** Line breaks, tabs, and the separators that scripts give to `query --delimiter`. None of them controls a terminal. */
+const SEPARATORS = new Set(['\n', '\t', '\u0001', '\u001C', '\u001D', '\u001E', '\u001F']);
+
+/** Escapes all other control characters. The text can then not control a terminal, and JSON and YAML keep their values. */
 export function printable(text: string): string {
-  return text.replaceAll(/[^\n\t]+/g, oneLine);
+  return text.replaceAll(/\p{Cc}/gu, (character) => (SEPARATORS.has(character) ? character : oneLine(character)));
 }

@@ -36,3 +36,7 @@ test('no output controls the terminal, and JSON keeps its value', () => {
   expect(printable('a\u001B[2J\r\n\tb')).toBe('a\\u001b[2J\\r\n\tb');
   expect(JSON.parse(printable(JSON.stringify('\u009B\u2028')))).toBe('\u009B\u2028');
 });
+
+test("a script's delimiter and a plain YAML value are printed unchanged", () => {
+  for (const text of ['1\u001F2', '1\u00012', 'a: b\u2028c']) expect(printable(text)).toBe(text);
+});
