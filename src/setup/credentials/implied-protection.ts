@@ -10,6 +10,7 @@ import { generatePassword } from '../../postgres/access/sql/password-verifier.ts
 import { Refusal } from '../../system/refusal.ts';
 import { storedFile } from '../../system/stored-file.ts';
 import type { ClusterSpec } from '../cluster-file/cluster-spec.ts';
+import { hbaRules } from '../cluster-file/hba-line.ts';
 import { mapAt, type Path, valueAt, withValue } from '../cluster-file/setting-paths.ts';
 import { type LeavingHost, memberConfig, ownFile } from '../observe/facts.ts';
 import { PATHS } from '../render/layout.ts';
@@ -69,12 +70,15 @@ export function withImpliedProtection(
 
 /** What the user must know about the protections that a new cluster gets without asking. */
 export function impliedProtectionNotes(spec: ClusterSpec, dir: string): readonly string[] {
+  const isFirewallImplied = spec.firewall !== undefined && !spec.statesFirewall;
   return [
     spec.hasImpliedPassphrase === true &&
       `The backups are encrypted with ${dir}/${GENERATED_PASSPHRASE}. Keep a copy of it away from the cluster: no backup can be restored without it. For unencrypted backups, set backup.encrypt to false before the first apply.`,
-    spec.firewall !== undefined &&
-      !spec.statesFirewall &&
+    isFirewallImplied &&
       'The firewall opens the cluster\'s ports only to its own hosts and its clients. Add operators and monitoring to firewall.admins, or set "firewall: false". Once the file has a firewall section, the networks in postgresql.pg_hba must be in allowed_clients too.',
+    isFirewallImplied &&
+      hbaRules(spec.postgres.pgHba).some(({ method, networks }) => method !== 'reject' && networks === undefined) &&
+      'The firewall does not admit the clients that postgresql.pg_hba names by a host name or by samenet. Use their addresses there, or add them to allowed_clients.',
   ].filter((note) => note !== false);
 }
 
