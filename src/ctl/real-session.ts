@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { apiClient } from '../api/client.ts';
+import { apiClient, type CallApi } from '../api/client.ts';
 import { etcdOptionsOf } from '../store/etcd-access.ts';
 import { EtcdStore } from '../store/etcd-store.ts';
 import type { Client } from '../client/client.ts';
@@ -11,10 +11,18 @@ import { Refusal } from '../system/refusal.ts';
 import type { Session } from './session.ts';
 import type { Terminal } from './terminal/terminal.ts';
 import { operatorIdentity } from '../client/operator-identity.ts';
+import { API_ERRORS } from '../errors/api.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
 
 export async function realSession(config: CtlConfig, terminal: Terminal, isStrict: boolean): Promise<Session> {
-  return { ...(await realClient(config)), terminal, isStrict };
+  const client = await realClient(config);
+  let lacksLogin = false;
+  const callApi: CallApi = async (call) => {
+    const reply = await client.callApi(call);
+    lacksLogin ||= reply.kind === 'answered' && reply.code === API_ERRORS.loginRequired.code;
+    return reply;
+  };
+  return { ...client, callApi, terminal, isStrict, lacksLogin: () => lacksLogin };
 }
 
 export async function realClient(config: CtlConfig): Promise<Client> {

@@ -8,11 +8,13 @@ export interface Session extends Client {
   readonly terminal: Terminal;
   /** Exit with 1 instead of 0 if the REST API refuses a request. */
   readonly isStrict: boolean;
+  /** Whether a member has refused a request for lack of the default login. */
+  readonly lacksLogin?: () => boolean;
 }
 
-/** The exit code of a command whose request the REST API refused. */
-export function refusedExit({ isStrict }: Session): number {
-  return isStrict ? 1 : 0;
+/** The exit code of a command whose request the REST API refused. Patroni has no default login, so no script expects 0 without it. */
+export function refusedExit({ isStrict, lacksLogin }: Session): number {
+  return isStrict || lacksLogin?.() === true ? 1 : 0;
 }
 
 /** For commands that exit with 0 on an unknown cluster, as patronictl does: prints the error and returns the empty cluster. */

@@ -110,8 +110,8 @@ export const API_ERRORS = {
   loginRequired: defineError({
     code: 'KN4105',
     message:
-      "a login is required: use kornakctl with a member's file, or set restapi.authentication or restapi.allowlist in the file of every member",
-    hint: "the default login is derived from the scope and the database passwords, so the client's file must have the member's current ones",
+      "a login is required: use kornakctl with a member's file, or set restapi.authentication, or restapi.allowlist with allowlist_include_members, in the file of every member",
+    hint: "the default login is derived from the scope and the database passwords, so the client needs the member's current ones; if the agent gets them from variables such as PATRONI_SUPERUSER_PASSWORD or from a password_file, the client needs the same variables, or access to that file",
   }),
 
   // Dynamic configuration

@@ -16,11 +16,12 @@ import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { settingProblemToText } from '../../core/settings/setting-problem.ts';
 import { firstToTry, type Means } from '../../core/config-change/settings-trial.ts';
 import { tooManyStandbys } from '../../core/config-change/too-many-standbys.ts';
+import { API_ERRORS } from '../../errors/api.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
 import type { Problem, Warning } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { callAgent } from '../call-agent.ts';
-import { failureDetail } from '../call-member.ts';
+import { errorOf, failedRequest, failureDetail } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
 import { unifiedDiff } from '../unified-diff.ts';
 import { pauseRefusal } from './pause-refusal.ts';
@@ -55,6 +56,8 @@ interface Trial {
   readonly name: string;
   readonly checks: Received<'POST /kornak/trial'>;
   readonly whySkipped: string | undefined;
+  /** The member could have validated the change, but this client lacks the default login. */
+  readonly denial: Problem | undefined;
 }
 
 export interface Validation {
@@ -128,6 +131,10 @@ async function tryServerSettings(
   if (member === undefined) return { report: ['Validation skipped: no running Kornak member is available'] };
   observer?.progress(`validating the change on ${member.name}`);
   const first = await trialOn(member, after, client);
+  if (first.denial !== undefined) {
+    observer?.progress(undefined);
+    return { report: [], refusal: first.denial };
+  }
   const others = mayDiffer(first, after) ? await hugePagesOfOthers(member, view, after, client) : [];
   observer?.progress(undefined);
   const trials = [first, ...others];
@@ -141,7 +148,13 @@ async function tryServerSettings(
 async function trialOn(member: Member, postgresql: unknown, client: Client): Promise<Trial> {
   const call = { body: { postgresql }, budgetMs: TRIAL_MS };
   const { reply, body } = await callAgent(client, member, 'POST /kornak/trial', call);
-  return { name: member.name, checks: body ?? [], whySkipped: body === undefined ? failureDetail(reply) : undefined };
+  const lacksLogin = errorOf(reply).code === API_ERRORS.loginRequired.code;
+  return {
+    name: member.name,
+    checks: body ?? [],
+    whySkipped: body === undefined ? failureDetail(reply) : undefined,
+    denial: lacksLogin ? failedRequest(member.name, reply).problem : undefined,
+  };
 }
 
 /**

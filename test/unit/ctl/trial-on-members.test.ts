@@ -46,3 +46,10 @@ test.for<[string, ApiReply, ApiReply, string, number]>([
 ])('a change is written if %s', async ([, replica, primary, settings, asked]) => {
   expect(await edit('shared_buffers=8GB', replica, primary, settings)).toMatchObject({ code: 0, asked });
 });
+
+test('a change is not written without validation if the client lacks the default login', async () => {
+  const denied: ApiReply = { kind: 'answered', status: 401, body: 'a login is required', code: 'KN4105' };
+  const { code, said } = await edit('shared_buffers=8GB', denied, denied);
+  expect(code).toBe(1);
+  expect(said).toContain('KN4105');
+});
