@@ -37,7 +37,7 @@ function findingsOfOneMember(roster) {
   const gone = { isGone: true } as const;
   const snapshot = snapshotAfter({ ...CAUSES.no_sync_standby, b: gone, c: gone });
   const members = snapshot.members.filter(({ name }) => name === 'a');
-  const view = { ...snapshot.view!, status: { ...snapshot.view!.status, retainSlots: [] } };
+  const view = { ...snapshot.view, status: { ...snapshot.view.status, retainSlots: [] } };
   return verdictOf({ ...snapshot, view, members, roster }).findings;
 }
 
