@@ -5,23 +5,10 @@ import { repack } from '../../../lab/machines/packages.ts';
 import type { SetupLab } from '../../support/setup-lab.ts';
 import { buildRelease } from '../upgrade/released-checkout.ts';
 
-/** Installs the package of a released version. */
-export async function installRelease(
-  { room }: SetupLab,
-  version:
-    | '0.2.0'
-    | '0.3.0'
-    | '0.4.0'
-    | '0.5.0'
-    | '0.6.0'
-    | '0.7.0'
-    | '0.8.0'
-    | '0.9.0'
-    | '0.10.0'
-    | '0.11.0'
-    | '0.12.0',
-  machines = room.machines,
-): Promise<void> {
+type Release = Parameters<typeof buildRelease>[0];
+
+/** Builds the package of a released version, and returns its path on the machines. */
+export async function releasedPackage({ room }: SetupLab, version: Release): Promise<string> {
   const checkout = await buildRelease(version);
   const edit = `home=usr/lib/kornak; rm -r $home/{bin,dist} lib/systemd/system
     tar -c -C ${checkout} --exclude={'*.ts','*.map'} bin dist package.json | tar -x -C $home
@@ -29,7 +16,12 @@ export async function installRelease(
     cp -r ${checkout}/packaging/systemd lib/systemd/system; rm DEBIAN/p*; cp ${checkout}/packaging/debian/p* DEBIAN
     sed -i 's/^Version:.*/Version: ${version}/' DEBIAN/control; chmod -R a+rX,go-w .; chmod 755 DEBIAN/p*`;
   await repack(join(room.sharedDir, 'kornak.deb'), join(room.sharedDir, 'released.deb'), '', edit);
-  await Promise.all(machines.map((machine) => machine.run(`dpkg -i ${SHARED}/released.deb`)));
+  return `${SHARED}/released.deb`;
+}
+
+export async function installRelease(lab: SetupLab, version: Release, machines = lab.room.machines): Promise<void> {
+  const file = await releasedPackage(lab, version);
+  await Promise.all(machines.map((machine) => machine.run(`dpkg -i ${file}`)));
 }
 
 /** Gives the only node of a cluster this version, with an outage, and leaves the files that its release wrote. */
