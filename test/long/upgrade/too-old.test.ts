@@ -34,8 +34,7 @@ test('an agent keeps its running primary with a warning, but starts no server un
   member.signal('SIGUSR2');
   await member.exited();
   member.start();
-  await cluster.primary(60_000);
-  expect(await member.log()).toMatch(new RegExp(`WARNING.*${code}`));
+  await expect.poll(() => member.log(), { timeout: 60_000 }).toMatch(new RegExp(`WARNING.*${code}[^]*rule=P90`));
   expect(await startTime()).toEqual(before);
 
   member.signal('SIGTERM');
