@@ -41,15 +41,16 @@ function findingsOfOneMember(roster) {
   return verdictOf({ ...snapshot, view, members, roster }).findings;
 }
 
-test('a cluster that never had a second member gets only a warning, with advice that edit-config accepts', () => {
-  const findings = findingsOfOneMember([{ name: 'a' }]);
-  expect(findings.map(({ alert }) => alert)).not.toContain('no_sync_standby');
-  expect(findings.find(({ alert }) => alert === 'sync_degraded')?.hint).toContain('synchronous_mode=false');
-});
-
-test.each([[[{ name: 'a' }, { name: 'b' }]], [undefined]])(
-  'with the roster %j, a last member is critical',
+test.each([[[{ name: 'a' }]], [undefined]])(
+  'with the roster %j, a single member gets a warning and advice',
   (roster) => {
-    expect(findingsOfOneMember(roster).map(({ alert }) => alert)).toContain('no_sync_standby');
+    const findings = findingsOfOneMember(roster);
+    expect(findings.map(({ alert }) => alert)).not.toContain('no_sync_standby');
+    expect(findings.find(({ alert }) => alert === 'sync_degraded')?.hint).toContain('synchronous_mode=false');
   },
 );
+
+test('the last member of a larger cluster is critical', () => {
+  const findings = findingsOfOneMember([{ name: 'a' }, { name: 'b' }]);
+  expect(findings.map(({ alert }) => alert)).toContain('no_sync_standby');
+});

@@ -95,11 +95,10 @@ function isHeld({ view }: Snapshot): boolean {
   return !['off', 'local'].includes(leaderMember(view)?.data.kornak?.synchronousCommit ?? 'on');
 }
 
-/** Synchronous mode is the default, so nobody may have asked for a standby. Only the roster knows the members that were lost long ago. */
+/** Synchronous mode is the default, so nobody may have asked for a standby. A lost member counts while its slot or the roster names it. */
 function hasOneMember(snapshot: Snapshot): boolean {
   const { leader, members, missing } = topologyOf(snapshot);
-  const isKnown = snapshot.view !== undefined && snapshot.roster !== undefined && leader !== undefined;
-  return isKnown && members.length === 1 && missing.length === 0;
+  return snapshot.view !== undefined && leader !== undefined && members.length === 1 && missing.length === 0;
 }
 
 function missingStandbyFix(snapshot: Snapshot): Fix {
