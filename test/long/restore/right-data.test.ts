@@ -56,8 +56,15 @@ describe.skipIf(!HAS_PGBACKREST || !extensionsOf(15).includes('pg_cron'))('with 
 
     const { plan, result } = await restore(leader, '--from-cluster', 'demo', '--latest');
 
-    const notes = [expect.stringContaining('prices in database shop'), expect.stringContaining('pg_cron')];
-    expect([plan.notes, result.notes]).toEqual([notes, notes]);
+    // The copy lacks the original's default login, so only the restored data can name the subscriptions.
+    expect(plan.notes).toEqual([
+      expect.stringContaining('all that the backup has'),
+      expect.stringContaining('pg_cron'),
+    ]);
+    expect(result.notes).toEqual([
+      expect.stringContaining('prices in database shop'),
+      expect.stringContaining('pg_cron'),
+    ]);
     expect(await original.storeDump()).toContain('"kind":"remote restore"');
     const state =
       "select subenabled, subslotname, current_setting('cron.max_running_jobs') as jobs from pg_subscription";
