@@ -40,7 +40,7 @@ const PROGRAMS = [
 
 /** These jobs use every core, or fail if they do not get one. */
 const RUNS_ALONE =
-  /^(removal|property|chaos|soak|busy|troubles)\/|^(alerts\/busy|history\/(unseen|shop-day|shop-outages)|applications\/installed|probe\/quiet|guard\/hardship|interfaces\/rest-load|hardware\/watchdog|setup\/small-machine)$/;
+  /^(removal|property|chaos|soak|busy|troubles)\/|^(alerts\/busy|outages\/postmortems|history\/(unseen|shop-day|shop-outages)|applications\/installed|probe\/quiet|guard\/hardship|interfaces\/rest-load|hardware\/watchdog|setup\/small-machine)$/;
 
 /** The simulations have their own clock, so they can wait for a core while other jobs run. */
 const isSimulation = ({ name }) => name.startsWith('sim/');

@@ -31,13 +31,14 @@ describe('three members', () => {
 
   beforeAll(async () => {
     cluster = await prepareCluster({ dcs: { synchronous_mode: true, kornak: { leader_ttl: LEADER_TTL } } });
+    writer = new CountingWriter(cluster);
     cluster.startAll();
     await cluster.streaming();
     await cluster.synchronous();
   });
   afterAll(() => cluster.stop());
-  // A failed test must not leave etcd down for the next one.
-  afterEach(() => cluster.etcd.heal());
+  // A failed test must not leave etcd down, or its writer running, for the next one.
+  afterEach(() => Promise.all([cluster.etcd.heal(), writer.stop()]));
 
   const etcd = () => {
     const [member] = cluster.etcd.members;
