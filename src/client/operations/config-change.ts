@@ -133,7 +133,8 @@ async function tryServerSettings(
   const first = await trialOn(member, after, client);
   if (first.denial !== undefined) {
     observer?.progress(undefined);
-    return { report: [], refusal: first.denial };
+    const hint = `${first.denial.hint}; to write the change without validation, add --no-trial`;
+    return { report: [], refusal: { ...first.denial, hint } };
   }
   const others = mayDiffer(first, after) ? await hugePagesOfOthers(member, view, after, client) : [];
   observer?.progress(undefined);

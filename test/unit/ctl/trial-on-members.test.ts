@@ -51,5 +51,5 @@ test('a change is not written without validation if the client lacks the default
   const denied: ApiReply = { kind: 'answered', status: 401, body: 'a login is required', code: 'KN4105' };
   const { code, said } = await edit('shared_buffers=8GB', denied, denied);
   expect(code).toBe(1);
-  expect(said).toContain('KN4105');
+  expect(said).toMatch(/KN4105[^]*--no-trial/);
 });
