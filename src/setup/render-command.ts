@@ -12,7 +12,12 @@ import { recipientsOnlyIn } from './cluster-file/secrets-section.ts';
 import { completeSecrets } from './credentials/complete-secrets.ts';
 import { accessing } from './cluster-file/accessing.ts';
 import { secretsDirOf } from './credentials/directory.ts';
-import { impliedProtectionNotes, newClusterSecrets, withImpliedProtection } from './credentials/implied-protection.ts';
+import {
+  assertFirewallFollowsHba,
+  impliedProtectionNotes,
+  newClusterSecrets,
+  withImpliedProtection,
+} from './credentials/implied-protection.ts';
 import { loadSecrets, readCopies, storeSecrets } from './credentials/store.ts';
 import { type Blueprint, fixedSettings } from './render/blueprint.ts';
 import { checkConfigs } from './render/check-configs.ts';
@@ -35,6 +40,7 @@ export async function render(file: string, out: string, terminal: Terminal): Pro
   const loaded = await loadSecrets(dir, written);
   const stored = new Map([...loaded, ...newClusterSecrets(written, [], loaded)]);
   const spec = withImpliedProtection(written, [], stored);
+  assertFirewallFollowsHba(spec);
   const secrets = await completeSecrets({ spec, dir, stored, hosts, now: new Date() });
   const fixed = fixedSettings(spec, spec.postgres.version ?? ASSUMED_VERSION);
   const blueprint = finalBlueprint({ spec, fixed, secrets, hardware: undefined });

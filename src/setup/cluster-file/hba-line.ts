@@ -23,6 +23,8 @@ export function hbaDefect(text: string, version: number | undefined): Defect | u
 export interface HbaRule {
   /** It matches every database and user. */
   readonly isForAll: boolean;
+  /** As written, without a separate mask. */
+  readonly address: string;
   /** In CIDR notation. Undefined for a host name and for samenet. */
   readonly networks: readonly string[] | undefined;
   readonly method: string;
@@ -54,7 +56,8 @@ export function hbaRules(lines: readonly string[]): readonly HbaRule[] {
       if (!type.startsWith('host') || length === undefined) return [];
       const [method = '', ...options] = rest.slice(length);
       const isPasswordOnly = /^(scram|md5|password)/.test(method) && options.length === 0 && type !== 'hostgssenc';
-      return { isForAll: database === 'all' && user === 'all', networks: networksOf(rest), method, isPasswordOnly };
+      const isForAll = database === 'all' && user === 'all';
+      return { isForAll, address: rest[0] ?? '', networks: networksOf(rest), method, isPasswordOnly };
     });
 }
 

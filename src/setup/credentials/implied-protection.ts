@@ -6,6 +6,7 @@ import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
+import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { generatePassword } from '../../postgres/access/sql/password-verifier.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { storedFile } from '../../system/stored-file.ts';
@@ -70,16 +71,24 @@ export function withImpliedProtection(
 
 /** What the user must know about the protections that a new cluster gets without asking. */
 export function impliedProtectionNotes(spec: ClusterSpec, dir: string): readonly string[] {
-  const isFirewallImplied = spec.firewall !== undefined && !spec.statesFirewall;
   return [
     spec.hasImpliedPassphrase === true &&
       `The backups are encrypted with ${dir}/${GENERATED_PASSPHRASE}. Keep a copy of it away from the cluster: no backup can be restored without it. For unencrypted backups, set backup.encrypt to false before the first apply.`,
-    isFirewallImplied &&
+    isFirewallImplied(spec) &&
       'The firewall opens the cluster\'s ports only to its own hosts and its clients. Add operators and monitoring to firewall.admins, or set "firewall: false". Once the file has a firewall section, the networks in postgresql.pg_hba must be in allowed_clients too.',
-    isFirewallImplied &&
-      hbaRules(spec.postgres.pgHba).some(({ method, networks }) => method !== 'reject' && networks === undefined) &&
-      'The firewall does not admit the clients that postgresql.pg_hba names by a host name or by samenet. Use their addresses there, or add them to allowed_clients.',
   ].filter((note) => note !== false);
+}
+
+function isFirewallImplied({ firewall, statesFirewall }: ClusterSpec): boolean {
+  return firewall !== undefined && !statesFirewall;
+}
+
+/** Throws Refusal if a firewall that the file has not asked for could shut out a client that its pg_hba admits. */
+export function assertFirewallFollowsHba(spec: ClusterSpec): void {
+  const named = hbaRules(isFirewallImplied(spec) ? spec.postgres.pgHba : []).find(
+    ({ method, address, networks }) => method !== 'reject' && networks === undefined && address !== 'samehost',
+  );
+  if (named !== undefined) throw new Refusal(SETUP_ERRORS.hbaNameBehindFirewall({ name: named.address }));
 }
 
 /** With --local, and for "setup render", only the secrets directory tells a new cluster from a new host. */

@@ -16,6 +16,7 @@ import { secretLine, type Secrets } from '../render/secrets.ts';
 import { knownHosts, secretsDirOf } from '../credentials/directory.ts';
 import { recoverSecrets } from '../credentials/from-hosts.ts';
 import {
+  assertFirewallFollowsHba,
   assertKeepsPassphrase,
   impliedProtectionNotes,
   newClusterSecrets,
@@ -133,6 +134,7 @@ async function survey(
   const added = newClusterSecrets(written, [...hosts, ...leaving], stored);
   const spec = withImpliedProtection(written, [...hosts, ...leaving], new Map([...stored, ...added]));
   assertKeepsPassphrase(spec, hosts, stored);
+  assertFirewallFollowsHba(spec);
   const observer = { ...given, spec };
   checkRecovery([...hosts, ...leaving]);
   checkOwnVersion([...hosts, ...leaving], options);

@@ -4,6 +4,7 @@ import type { ClusterSpec } from '../../../src/setup/cluster-file/cluster-spec.t
 import { decodeClusterText } from '../../../src/setup/cluster-file/read-cluster-file.ts';
 import { recoverSecrets } from '../../../src/setup/credentials/from-hosts.ts';
 import {
+  assertFirewallFollowsHba,
   assertKeepsPassphrase,
   GENERATED_PASSPHRASE,
   newClusterSecrets,
@@ -43,6 +44,21 @@ describe('a new cluster', () => {
   ])('with %j gets %j', (text, expected) => {
     const file = fileWith(text);
     expect(protections(file, bareHosts(file).hosts)).toBe(expected);
+  });
+
+  test.each([
+    ['bi.example.com scram-sha-256', '', true],
+    ['samenet scram-sha-256', '', true],
+    ['samehost scram-sha-256', '', false],
+    ['bi.example.com reject', '', false],
+    ['10.1.0.0/24 scram-sha-256', '', false],
+    ['bi.example.com scram-sha-256', 'firewall: false', false],
+    ['bi.example.com scram-sha-256', 'firewall: {admins: [10.0.0.5]}', false],
+  ])('with a pg_hba rule for %j and %j is refused: %s', (rule, more, isRefused) => {
+    const { spec } = resolve(fileWith(`postgresql: {pg_hba: [hostssl all all ${rule}]}\n${more}`), []);
+    const check = expect(() => assertFirewallFollowsHba(spec));
+    if (isRefused) check.toThrow(rule.split(' ')[0]);
+    else check.not.toThrow();
   });
 
   test('encrypts its second repository too', () => {
