@@ -100,7 +100,8 @@ describeVersions([13, 19], 'tables on PostgreSQL %i', (version) => {
     const kornakctl = 'kornakctl() { while [ "$1" != --command ]; do shift; done; printf %s "$2"; }';
     for (const { fix, commands } of diagnose(snapshotAfter(inSchema(await scanned()))).findings) {
       expect(commands.join('')).not.toContain('ALTER TABLE');
-      await a.sql(fix.split('and run: ')[1] ?? (await runChecked(['sh', '-c', `${kornakctl}; ${commands.join('')}`])));
+      const [, statements] = /and run "(.*)"$/.exec(fix) ?? [];
+      await a.sql(statements ?? (await runChecked(['sh', '-c', `${kornakctl}; ${commands.join('')}`])));
     }
     expect(await scanned()).toMatchObject({ sequences: [], invalid_indexes: [] });
   }
