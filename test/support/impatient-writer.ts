@@ -4,6 +4,7 @@ import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import type { Member } from '../../src/local/cluster/member.ts';
+import { missingRows } from '../../src/local/writer/missing-rows.ts';
 
 const CANCEL_REQUEST_CODE = 80_877_102;
 const QUERY_CANCELED = '57014';
@@ -41,8 +42,11 @@ export class ImpatientWriter {
   /** The acknowledged rows that this member lacks. */
   async lostOn(member: Member): Promise<number> {
     const acknowledged = [...this.#acknowledged];
-    const kept = await member.sql('select from impatient where id = any($1)', [acknowledged]);
-    return acknowledged.length - kept.length;
+    const kept = await member.sql('select id from impatient where id = any($1)', [acknowledged]);
+    return missingRows(
+      acknowledged,
+      kept.map(({ id }) => id),
+    ).length;
   }
 
   async #write(timeoutMs: number): Promise<void> {

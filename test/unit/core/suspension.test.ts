@@ -102,6 +102,10 @@ describe('a suspended postmaster', () => {
     ['a renewal', { lease: renewed }],
     ['a failsafe grant', { cluster: unknown('down'), lease: { ...renewed, failingSinceMs: NOW_MS - 3_000 } }],
     ['the start of maintenance mode', { cluster: cluster({ raw: { ...SYNC, pause: true } }) }],
+    [
+      'that, even for a shutdown',
+      { cluster: cluster({ raw: { ...SYNC, pause: true } }), requests: [{ kind: 'shutdown', id: 1 }] },
+    ],
     ['an agent has found that it is a standby', { postgres: standby(), lease: { kind: 'none' } }],
   ])('is resumed after %s', (_, more) => {
     expect(kinds(suspended(more))).toEqual(['resumeServer']);
@@ -114,7 +118,6 @@ describe('a suspended postmaster', () => {
       'its standby has voted before the renewal',
       { lease: renewed, cluster: { ...cluster(), votes: [{ name: 'b', term: 10 }] } },
     ],
-    ['the agent should shut down', { requests: [{ kind: 'shutdown', id: 1 }] }],
     ['the agent should hand over to a new one', { requests: [{ kind: 'upgrade', id: 1 }] }],
   ])('is left alone while %s', (_, more) => {
     const made = suspended(more);
@@ -127,6 +130,8 @@ describe('a suspended postmaster', () => {
     ['that has happened before maintenance mode', { cluster: cluster({ leader, raw: { ...SYNC, pause: true } }) }],
     ['the deadline has passed', { lease: { ...renewed, deadlineMs: NOW_MS } }],
     ['the lease is lost', { lease: { kind: 'lost', term: 10, why: 'it has expired' } }],
+    ['the agent should shut down', { requests: [{ kind: 'shutdown', id: 1 }] }],
+    ['it should shut down after a renewal', { lease: renewed, requests: [{ kind: 'shutdown', id: 1 }] }],
   ])('is not resumed when %s', (_, more) => {
     const steps = kinds(suspended(more));
     expect(steps).toContain('fence');

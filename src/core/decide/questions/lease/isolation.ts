@@ -50,3 +50,8 @@ export function areCommitsCutOff(ctx: Context): boolean {
   const sinceMs = Math.max(mem.isolation.sinceMs, mem.isolation.noticedMs, held?.confirmedMs ?? -Infinity);
   return nowMs - sinceMs >= LIMITS.suspendMs + config.pauseToleranceMs && hasUnconfirmedWal(ctx, primary);
 }
+
+/** Resuming would acknowledge the canceled commits, and the stop would then hand the lock to a standby that has not reconnected. */
+export function stopsWhileSuspended({ obs }: Context): boolean {
+  return obs.suspendedSinceMs !== undefined && obs.requests.some(({ kind }) => kind === 'shutdown');
+}

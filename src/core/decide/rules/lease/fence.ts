@@ -10,7 +10,7 @@ import type { Context, HeldLease } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import type { Ruling } from '../../context/ruling.ts';
 import { UNKNOWN_MAP, whyNotAgain } from '../../questions/lease/failsafe.ts';
-import { isolatedForMs } from '../../questions/lease/isolation.ts';
+import { isolatedForMs, stopsWhileSuspended } from '../../questions/lease/isolation.ts';
 import { adoptedLeaseMs } from '../../questions/lease/lease-length.ts';
 import { leaseVerdict } from '../../questions/lease/verdict.ts';
 import { surelyWritesNothing } from '../../questions/server/writes-nothing.ts';
@@ -127,6 +127,7 @@ function reasonToFence(ctx: Context): string | undefined {
       ? `the leader lease was lost: ${lease.why}`
       : 'the server may accept writes, but this member does not hold the leader lock';
   }
+  if (stopsWhileSuspended(ctx)) return 'the agent is shutting down while the postmaster is suspended';
   // I4: once the lock is known to be lost, a successor may already serve, so the deadline is not awaited.
   return lockLoss(ctx);
 }

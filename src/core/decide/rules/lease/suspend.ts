@@ -6,7 +6,7 @@ import { jobHas } from '../../../model/job-kinds.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import { asWarning, type Ruling } from '../../context/ruling.ts';
-import { areCommitsCutOff, isIsolatedNow } from '../../questions/lease/isolation.ts';
+import { areCommitsCutOff, isIsolatedNow, stopsWhileSuspended } from '../../questions/lease/isolation.ts';
 
 /** A renewal does not stop a takeover that has its votes. The voters withdraw them once they see the renewal. */
 function hasVotesAgainst({ view }: Context): boolean {
@@ -22,6 +22,7 @@ function whyResume(ctx: Context, sinceMs: number): string | undefined {
   if (leader !== undefined && leader.name !== me) return undefined;
   // The guard is about to be disarmed, and no deadline would end the suspension.
   if (paused) return 'the cluster is in maintenance mode';
+  if (stopsWhileSuspended(ctx)) return undefined;
   const isConfirmed = (held?.confirmedMs ?? -Infinity) > sinceMs;
   return isConfirmed && !hasVotesAgainst(ctx) ? 'this member is still the leader' : undefined;
 }
