@@ -170,7 +170,7 @@ describeVersions([18], 'many databases on PostgreSQL %i', (version) => {
     // Each database takes so long that no machine reads them all.
     const slow: LocalMember = {
       ...member,
-      sql: (options, work) => member.sql(options, (query) => query('select pg_sleep(0.5)').then(() => work(query))),
+      sql: (options, work) => member.sql(options, (query) => query('select pg_sleep(1)').then(() => work(query))),
     };
     const stats = await collectStats(slow, 'tables', {});
     expect(stats.rows).toMatchObject([{ database: 'tenant138' }]);

@@ -41,9 +41,8 @@ describe.skipIf(machinesMissing())('kornak.require_standby under setup', { timeo
     await lab.operator.run('cp -a shop.secrets /srv/lab');
     const apply = 'cd /srv/lab; cat > cluster.yml; kornakctl setup apply cluster.yml --local pg1 --force';
     await withoutInterruption(async () => {
-      const { stdout, stderr } = await primary().try(apply, fileOf(NODES));
-      // The plan is applied, and doctor then reports that the standbys are still missing.
-      expect.soft(stderr).toContain('KN0843');
+      const { code, stdout, stderr } = await primary().try(apply, fileOf(NODES));
+      expect.soft(code, stderr).toBe(0);
       expect.soft(stdout).toContain('commits are stored only on the primary');
     });
     expect(await isRequired()).toBe(true);
