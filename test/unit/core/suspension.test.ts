@@ -128,6 +128,10 @@ describe('a suspended postmaster', () => {
   test.each([
     ['another member has the lock', { cluster: cluster({ leader }), lease: renewed }],
     ['that has happened before maintenance mode', { cluster: cluster({ leader, raw: { ...SYNC, pause: true } }) }],
+    [
+      'it should then shut down',
+      { cluster: cluster({ leader, raw: { ...SYNC, pause: true } }), requests: [{ kind: 'shutdown', id: 1 }] },
+    ],
     ['the deadline has passed', { lease: { ...renewed, deadlineMs: NOW_MS } }],
     ['the lease is lost', { lease: { kind: 'lost', term: 10, why: 'it has expired' } }],
     ['the agent should shut down', { requests: [{ kind: 'shutdown', id: 1 }] }],

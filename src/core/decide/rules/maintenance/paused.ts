@@ -70,6 +70,8 @@ export function disarmGuard(ctx: Context): Ruling | undefined {
 /** Rule Y15. */
 export function exitAgent(ctx: Context): Ruling | undefined {
   if (!ctx.paused || !ctx.obs.requests.some((request) => request.kind === 'shutdown')) return undefined;
+  // The guard would resume a primary that has been replaced, so F30 kills it first.
+  if (ctx.obs.suspendedSinceMs !== undefined) return undefined;
   const why = 'shutting down the agent without stopping PostgreSQL or releasing the leader lock';
   const { job } = ctx.obs;
   // A job cannot outlive the agent, so it must end first.
