@@ -32,4 +32,9 @@ export const PREFLIGHT_ERRORS = {
     message: 'Kornak is older than {oldest} on {hosts}, and cannot run beside this release',
     hint: 'install {oldest} first: with kornakctl {oldest}, run "kornakctl setup update FILE" and "kornakctl setup apply FILE"; or accept an outage: run "systemctl stop kornak" on those nodes, the primary last, and then "kornakctl setup apply FILE" with this kornakctl',
   }),
+  hbaNameBehindFirewall: defineError({
+    code: 'KN0892',
+    message: 'postgresql.pg_hba admits {name}, but the default firewall can admit only addresses',
+    hint: 'write addresses in that rule; or add a firewall section, and list every client of postgresql.pg_hba in allowed_clients; or set "firewall: false"',
+  }),
 };

@@ -251,11 +251,6 @@ export const SETUP_ERRORS = {
   }),
 
   // Changes that are refused.
-  hbaNameBehindFirewall: defineError({
-    code: 'KN0892',
-    message: 'postgresql.pg_hba admits {name}, but the default firewall can admit only addresses',
-    hint: 'write addresses in that rule; or add a firewall section, and list the addresses in allowed_clients; or set "firewall: false"',
-  }),
   quorumAtRisk: defineError({
     code: 'KN0830',
     message: 'cannot {change} the etcd member on {host}: {reason}',

@@ -6,7 +6,8 @@ import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
 import { REBUILD_ERRORS } from '../../errors/features/rebuild.ts';
-import { SETUP_ERRORS } from '../../errors/features/setup.ts';
+import { PREFLIGHT_ERRORS } from '../../errors/features/preflight.ts';
+import type { Problem } from '../../errors/problem.ts';
 import { generatePassword } from '../../postgres/access/sql/password-verifier.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { storedFile } from '../../system/stored-file.ts';
@@ -71,11 +72,13 @@ export function withImpliedProtection(
 
 /** What the user must know about the protections that a new cluster gets without asking. */
 export function impliedProtectionNotes(spec: ClusterSpec, dir: string): readonly string[] {
+  const shutOut = shutOutClient(spec);
   return [
     spec.hasImpliedPassphrase === true &&
       `The backups are encrypted with ${dir}/${GENERATED_PASSPHRASE}. Keep a copy of it away from the cluster: no backup can be restored without it. For unencrypted backups, set backup.encrypt to false before the first apply.`,
     isFirewallImplied(spec) &&
       'The firewall opens the cluster\'s ports only to its own hosts and its clients. Add operators and monitoring to firewall.admins, or set "firewall: false". Once the file has a firewall section, the networks in postgresql.pg_hba must be in allowed_clients too.',
+    shutOut !== undefined && `${shutOut.message}; ${shutOut.hint}.`,
   ].filter((note) => note !== false);
 }
 
@@ -83,12 +86,18 @@ function isFirewallImplied({ firewall, statesFirewall }: ClusterSpec): boolean {
   return firewall !== undefined && !statesFirewall;
 }
 
-/** Throws Refusal if a firewall that the file has not asked for could shut out a client that its pg_hba admits. */
-export function assertFirewallFollowsHba(spec: ClusterSpec): void {
+/** Says which client of pg_hba a firewall that the file has not asked for could shut out. */
+function shutOutClient(spec: ClusterSpec): Problem | undefined {
   const named = hbaRules(isFirewallImplied(spec) ? spec.postgres.pgHba : []).find(
     ({ method, address, networks }) => method !== 'reject' && networks === undefined && address !== 'samehost',
   );
-  if (named !== undefined) throw new Refusal(SETUP_ERRORS.hbaNameBehindFirewall({ name: named.address }));
+  return named && PREFLIGHT_ERRORS.hbaNameBehindFirewall({ name: named.address });
+}
+
+/** Throws Refusal. A rebuild after a disaster must not stop for this, and gets a note instead. */
+export function assertFirewallFollowsHba(spec: ClusterSpec): void {
+  const problem = shutOutClient(spec);
+  if (problem !== undefined && spec.rebuild === undefined) throw new Refusal(problem);
 }
 
 /** With --local, and for "setup render", only the secrets directory tells a new cluster from a new host. */

@@ -7,6 +7,7 @@ import {
   assertFirewallFollowsHba,
   assertKeepsPassphrase,
   GENERATED_PASSPHRASE,
+  impliedProtectionNotes,
   newClusterSecrets,
   withImpliedProtection,
 } from '../../../src/setup/credentials/implied-protection.ts';
@@ -59,6 +60,13 @@ describe('a new cluster', () => {
     const check = expect(() => assertFirewallFollowsHba(spec));
     if (isRefused) check.toThrow(rule.split(' ')[0]);
     else check.not.toThrow();
+  });
+
+  test('with a host name in pg_hba is not refused in a rebuild, but gets a note', () => {
+    const file = fileWith('postgresql: {pg_hba: [hostssl all all bi.example.com scram-sha-256]}');
+    const { spec } = resolve({ ...file, rebuild: REBUILD }, []);
+    expect(() => assertFirewallFollowsHba(spec)).not.toThrow();
+    expect(impliedProtectionNotes(spec, 'secrets').join(' ')).toContain('bi.example.com');
   });
 
   test('encrypts its second repository too', () => {
