@@ -1,4 +1,4 @@
-// KN0874 to KN0878, and KN0891: setup's checks of other firewalls, of the hosts' software, and of a new node's tablespaces.
+// KN0874 to KN0878, KN0891 and KN0892: setup's checks of firewalls, of the hosts' software, and of a new node's tablespaces.
 import { defineError } from '../problem.ts';
 
 export const PREFLIGHT_ERRORS = {
