@@ -7,16 +7,13 @@ globalThis.searchTerm = searchTerm;
 export const miniSearch = {
   options: {
     processTerm: (word) => globalThis.searchTerm(word),
-    // A section about an error message begins with its other forms, and a runbook entry ends with its ids in doctor's JSON. People paste
-    // those too, so they count as its heading.
+    // A section about an error message begins with its other forms. People paste those too, so they count as its heading.
     extractField(section, field) {
       if (field !== 'title') return section[field];
       const forms = section.id.includes('/troubleshoot/messages')
         ? /^\s*Also (.+?)\.\s/.exec(section.text)?.[1]
         : undefined;
-      const ids = section.id.includes('/troubleshoot/runbook') ? /JSON is (.+?)\./.exec(section.text)?.[1] : undefined;
-      const others = forms ?? ids;
-      return others === undefined ? section.title : `${section.title} (also ${others})`;
+      return forms === undefined ? section.title : `${section.title} (also ${forms})`;
     },
   },
   searchOptions: {

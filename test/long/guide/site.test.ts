@@ -33,8 +33,8 @@ const SEARCHES = [
   ['Debian 12 to 13', 'debian-upgrade.html'],
   ['shut down the cluster', 'machines.html#switching'],
   ['uninstall', 'uninstall.html'],
-  ['etcd-unavailable', 'runbook.html#etcd_unreachable'],
-  ['member-missing', 'runbook.html#member_down'],
+  ['etcd_unreachable', 'runbook.html#etcd_unreachable'],
+  ['member_down', 'runbook.html#member_down'],
   ['KN2055', 'errors.html#kn2055'],
 ];
 
