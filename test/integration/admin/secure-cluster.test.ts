@@ -65,6 +65,26 @@ test('rotating every password and certificate under load fails no transaction an
   }
 });
 
+test('a certificate that PostgreSQL has not loaded fails the renewal, and the status names it', async () => {
+  const a = cluster.member('a');
+  const renew = (...args: string[]) => cluster.ctl('tls', 'renew', '--dir', authorityDir(cluster), '--force', ...args);
+  // PostgreSQL keeps its old certificate if a reload cannot read one of the other TLS files.
+  await a.sql(`alter system set ssl_crl_file = 'missing.crl'`);
+
+  const failed = await renew('--all');
+  expect(failed.code).toBe(1);
+  expect(failed.stderr).toContain('KN0771');
+  const status = await cluster.ctl('tls', 'status', '--json');
+  expect(status.code).toBe(1);
+  expect(JSON.parse(status.stdout).filter((row) => row.status !== 'ok')).toMatchObject([
+    { host: 'a', services: ['postgresql'], status: 'the server has not loaded it' },
+  ]);
+
+  await a.sql('alter system reset ssl_crl_file');
+  expect(await renew()).toMatchObject({ code: 0 });
+  expect(await cluster.ctl('tls', 'status')).toMatchObject({ code: 0 });
+});
+
 test('tune applies its proposal once, and names the file that overrides a value', async () => {
   const args = ['tune', '--memory=1GB', '--cores=2', '--storage=ssd', '--apply', '--force'];
   await cluster.ctl('edit-config', '--set=kornak.disk.reserve=16MB', '--force');

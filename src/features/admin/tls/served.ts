@@ -12,17 +12,16 @@ export interface TlsServer {
   readonly isPostgres?: boolean;
   /** For a server that requires a client certificate. */
   readonly secureContext?: SecureContext | undefined;
+  readonly timeoutMs?: number;
 }
 
 const TIMEOUT_MS = 3_000;
 const SSL_REQUEST = Buffer.from('0000000804d2162f', 'hex');
 
 /** Undefined if the server does not answer with TLS. */
-export async function servedCertificate(
-  { host, port, servername, isPostgres, secureContext }: TlsServer,
-  limitMs = TIMEOUT_MS,
-): Promise<X509Certificate | undefined> {
-  const signal = AbortSignal.timeout(limitMs);
+export async function servedCertificate(server: TlsServer): Promise<X509Certificate | undefined> {
+  const { host, port, servername, isPostgres, secureContext, timeoutMs = TIMEOUT_MS } = server;
+  const signal = AbortSignal.timeout(timeoutMs);
   const socket = connect({ host, port }).on('error', () => undefined);
   try {
     await once(socket, 'connect', { signal });

@@ -31,6 +31,6 @@ async function servedExpiry(url: string, budgetMs: number, secureContext?: Secur
   if (target?.protocol !== 'https:') return undefined;
   const host = withoutBrackets(target.hostname);
   const server = { host, port: Number(target.port || 443), servername: isIP(host) === 0 ? host : undefined };
-  const certificate = await servedCertificate({ ...server, secureContext }, Math.ceil(budgetMs));
+  const certificate = await servedCertificate({ ...server, secureContext, timeoutMs: Math.ceil(budgetMs) });
   return certificate && expiryOf(certificate);
 }
