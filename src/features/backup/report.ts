@@ -122,6 +122,7 @@ function problemsOf(service: Service, members: readonly MemberReadiness[]): read
     ...memberProblems(setup.context, members),
   ]
     .filter(isDefined)
+    .map((problem) => (setup.name === 'second' ? withSecondHint(problem) : problem))
     .map((problem) => forRepository(problem, setup.state));
 }
 
@@ -137,9 +138,8 @@ export function statusOf([first, other]: Services): BackupStatus {
   const status = repositoryStatus(first);
   if (!other.setup.isConfigured) return status;
   const second = repositoryStatus(other);
-  const problems = second.problems.map(withSecondHint);
-  const labeled = problems.map((problem) => ({ ...problem, message: aboutSecond(problem.message) }));
-  return { ...status, problems: [...status.problems, ...labeled], second: { ...second, problems } };
+  const labeled = second.problems.map((problem) => ({ ...problem, message: aboutSecond(problem.message) }));
+  return { ...status, problems: [...status.problems, ...labeled], second };
 }
 
 function settingsShown(settings: BackupSettings): Pick<BackupStatus, 'location' | 'max_age_seconds'> {

@@ -37,3 +37,13 @@ test.each([
     },
   ]);
 });
+
+test('doctor keeps the advice that the leader gives for the second repository', () => {
+  const { code, message } = NOT_KEPT;
+  // The previous release sends no label and no name.
+  const problems = [{ code, message, hint: withSecondHint(NOT_KEPT).hint }];
+  const second = { ...emptyStatus('a'), configured: true, problems };
+  expect(diagnose(snapshotAfter({ backup: { problems, second } })).findings).toMatchObject([
+    { fix: expect.stringContaining('"kornakctl backup keep shop --repo second --label F --name audit"') },
+  ]);
+});

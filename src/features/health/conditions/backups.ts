@@ -214,6 +214,8 @@ function explainedIn(backup: BackupStatus, snapshot: Snapshot, repo: RepositoryN
     if (problem === undefined) return symptom;
     const { code } = problem;
     const index = placeOf(problem, backup.problems);
+    // The listed problems have their repository's advice already. Those of runs and of members have the first one's.
+    const needsSecondHint = repo === 'second' && !backup.problems.includes(problem);
     return {
       topic:
         code === archivingFails.code ? `archiver ${backup.member}` : `backups ${index < 0 ? symptom.summary : index}`,
@@ -221,7 +223,7 @@ function explainedIn(backup: BackupStatus, snapshot: Snapshot, repo: RepositoryN
         `${backup.member} reports ${code}`,
         `last usable backup: ${backup.last_backup?.finished_at ?? 'none'}`,
       ],
-      fix: sentence(hint ?? (repo === 'second' ? withSecondHint(problem) : problem).hint),
+      fix: sentence(hint ?? (needsSecondHint ? withSecondHint(problem) : problem).hint),
       commands: [...stepsFor(problem, cluster, repo), ctl('backup', 'status', cluster)],
       ...symptom,
     };
