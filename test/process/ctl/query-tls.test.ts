@@ -45,7 +45,8 @@ test.each<[string, { mode?: string; root?: string; inHome?: string }, RegExp]>([
   ['refuses a server from another authority', { mode: 'verify-full', root: foreign.ca }, UNVERIFIED],
   ['verifies with ~/.postgresql/root.crt', { mode: 'verify-ca', inHome: foreign.ca }, UNVERIFIED],
   ["verifies with the system's authorities if there is no root certificate", { mode: 'verify-full' }, /over TLS/],
-  ['falls back as libpq does if TLS is only preferred', { inHome: foreign.ca }, /unencrypted/],
+  ['does not drop TLS if PGSSLROOTCERT is another authority', { root: foreign.ca }, UNVERIFIED],
+  ['does not drop TLS if ~/.postgresql/root.crt is another authority', { inHome: foreign.ca }, UNVERIFIED],
   ['never falls back if TLS is required', { mode: 'require', inHome: foreign.ca }, UNVERIFIED],
   ['refuses a root certificate without an end', { root: '/dev/zero' }, /larger than/],
 ])('query %s', async (_, { mode, root, inHome }, outcome) => {

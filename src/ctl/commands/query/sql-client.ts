@@ -60,8 +60,8 @@ async function connectWithSslMode(target: ClientConfig, login: Login): Promise<C
   try {
     return await connect(target, ssl);
   } catch (error) {
-    const mayBeTls =
-      error instanceof DatabaseError ? error.code === '28000' : /SSL|TLS|certificate/.test(String(error));
+    // Unlike in libpq, a certificate that fails verification is no reason to go on without TLS.
+    const mayBeTls = error instanceof DatabaseError ? error.code === '28000' : /SSL|TLS/.test(String(error));
     if (mayBeTls && ['prefer', 'allow'].includes(sslmode)) return connect(target, false);
     throw error;
   }
