@@ -90,7 +90,8 @@ async function survey(hosts: readonly Host[], wish: Wish, shellFor: ShellFor): P
   const candidates = known().filter((answer) => isUsable(answer) && answer.isBrief === true);
   const askedAgain = candidates.map(({ host }) => ask(host, 'full'));
   await withGrace(askedAgain, () => known().some((answer) => isUsable(answer) && answer.isBrief !== true));
-  return known();
+  // A node that has not answered again is probably still waiting for etcd.
+  return known().map((answer) => (answer.isBrief === true ? { ...answer, readsEtcd: false } : answer));
 }
 
 /** Waits for every answer, or for the grace period after one that is enough. */

@@ -39,3 +39,23 @@ it.each([
   const wish = { spec, on: undefined, version: '1', mayChange, isForWindow: true };
   expect((await chooseNode(wish, shellFor, vi.fn())).host.name).toBe(node);
 });
+
+it('shows from the node that has read etcd, not from an earlier one that is still trying', async () => {
+  const spec = specOf([1, 2, 3]);
+  const asked = new Set<string>();
+  const shellFor: ShellFor = ({ name }) => ({
+    async run() {
+      const isBrief = name !== 'n1' && !asked.has(name);
+      asked.add(name);
+      if (name === 'n2' && !isBrief) await setTimeout(5_000, undefined, { ref: false });
+      const etcd = isBrief ? 'unasked' : name === 'n3' ? 'yes' : '';
+      const fields = [JSON.stringify({ cluster: spec.name, host: name }), '', 'version 1', etcd, 'yes'];
+      return { kind: 'exited', code: 0, stdout: fields.join('\0'), stderr: '' };
+    },
+    open: vi.fn(),
+    upload: vi.fn(),
+    close: vi.fn(),
+  });
+  const { host } = await chooseNode({ spec, on: undefined, version: '1', mayChange: false }, shellFor, vi.fn());
+  expect(host.name).toBe('n3');
+});
