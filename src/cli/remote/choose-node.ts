@@ -89,9 +89,13 @@ async function survey(hosts: readonly Host[], wish: Wish, shellFor: ShellFor): P
   if (bestOf(known(), wish)?.isBrief !== true) return known();
   const candidates = known().filter((answer) => isUsable(answer) && answer.isBrief === true);
   const askedAgain = candidates.map(({ host }) => ask(host, 'full'));
-  await withGrace(askedAgain, () => known().some((answer) => isUsable(answer) && answer.isBrief !== true));
+  await withGrace(askedAgain, () => known().some((answer) => isUsable(answer) && hasReadEtcd(answer)));
   // A node that has not answered again is probably still waiting for etcd.
-  return known().map((answer) => (answer.isBrief === true ? { ...answer, readsEtcd: false } : answer));
+  return known().map((answer) => ({ ...answer, readsEtcd: hasReadEtcd(answer) }));
+}
+
+function hasReadEtcd({ readsEtcd, isBrief }: Answer): boolean {
+  return readsEtcd === true && isBrief !== true;
 }
 
 /** Waits for every answer, or for the grace period after one that is enough. */

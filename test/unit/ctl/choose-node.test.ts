@@ -40,14 +40,17 @@ it.each([
   expect((await chooseNode(wish, shellFor, vi.fn())).host.name).toBe(node);
 });
 
-it('shows from the node that has read etcd, not from an earlier one that is still trying', async () => {
+it.each([
+  { n2: 'is still trying', slow: 'n2', delayMs: 5_000 },
+  { n2: 'has failed sooner', slow: 'n3', delayMs: 1_500 },
+])('shows from the only node that reads etcd, although an earlier one $n2', async ({ slow, delayMs }) => {
   const spec = specOf([1, 2, 3]);
   const asked = new Set<string>();
   const shellFor: ShellFor = ({ name }) => ({
     async run() {
       const isBrief = name !== 'n1' && !asked.has(name);
       asked.add(name);
-      if (name === 'n2' && !isBrief) await setTimeout(5_000, undefined, { ref: false });
+      if (name === slow && !isBrief) await setTimeout(delayMs, undefined, { ref: false });
       const etcd = isBrief ? 'unasked' : name === 'n3' ? 'yes' : '';
       const fields = [JSON.stringify({ cluster: spec.name, host: name }), '', 'version 1', etcd, 'yes'];
       return { kind: 'exited', code: 0, stdout: fields.join('\0'), stderr: '' };
