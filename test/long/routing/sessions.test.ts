@@ -82,11 +82,11 @@ describe.skipIf(installedMissing())('sessions through the installed proxies', ()
     expect(await nice('-C postgres')).toBeGreaterThanOrEqual(0);
   });
 
-  test('a slow statement is logged with its user and database, and without its values', async () => {
+  test("a slow statement is logged with its client's address, and without its values", async () => {
     const pgbench = ['pgbench', '-n', '-t1', '-Mextended', '-Dcard=private-value', '-f-', url(5000)];
     await cluster.onApp(pgbench, { input: 'SELECT pg_sleep(1), length(:card)' });
     const log = await primary.run('cat /var/lib/postgresql/*/shop.kornak/postgres.log');
-    expect(log).toMatch(/shop@shop LOG: +duration.*length\(\$1\)/);
+    expect(log).toMatch(/\] [\d.]+ LOG: +duration.*length\(\$1\)/);
     expect(log).not.toContain('private-value');
   });
 

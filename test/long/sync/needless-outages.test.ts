@@ -121,8 +121,12 @@ test('a primary whose files are back waits for its absent standby, and then star
   await until('the server is killed', async () => (await leader.postgresPids()).length === 0);
   await renameBase([leader], 'base.old', 'base');
   await until('the start is held', async () => (await leader.log()).includes('rule=K40'));
-  await until('the standby is absent', async () => (await cluster.storeValue('members/b')) === undefined, 60_000);
-  expect((await cluster.primary(90_000)).name).toBe('a');
+  await until(
+    'the standby is absent',
+    async () => (await cluster.storeValue(`members/${replica.name}`)) === undefined,
+    60_000,
+  );
+  expect((await cluster.primary(90_000)).name).toBe(leader.name);
   await writer.acknowledges(60_000);
   expect(await writer.lost(), LOST_COMMIT).toEqual([]);
 });
