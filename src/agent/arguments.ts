@@ -20,11 +20,18 @@ export type Arguments =
       readonly file: string | undefined;
     }
   | { readonly kind: 'checkUpgrade'; readonly pid: number }
-  | { readonly kind: 'run'; readonly paths: readonly string[] }
+  | { readonly kind: 'run' | 'walPosition'; readonly paths: readonly string[] }
   /** `agentArgs` are the arguments of the child agent. */
   | { readonly kind: 'supervise'; readonly agentArgs: readonly string[] };
 
-const MODES = ['supervise', 'validate-config', 'check-upgrade', 'generate-sample-config', 'generate-config'] as const;
+const MODES = [
+  'supervise',
+  'validate-config',
+  'check-upgrade',
+  'wal-position',
+  'generate-sample-config',
+  'generate-config',
+] as const;
 
 export const usage = `usage: kornak FILE.yml [FILE.yml | DIRECTORY]...
        kornak demo [OPTION]...
@@ -50,6 +57,8 @@ or manage a cluster, see "kornakctl --help".
     --print, -p               print the merged configuration, with secrets as ***
   --check-upgrade PID         check that this version accepts the configuration of
                               the running agent PID, and exit: 0 yes, 1 no
+  --wal-position              print where this member's WAL ends, and exit; PostgreSQL
+                              need not run or accept connections
   --generate-sample-config    print a sample configuration, or write it to FILE.yml
   --generate-config           the same, for a PostgreSQL that is running on this host
     --dsn DSN                 superuser connection string for that server; defaults
@@ -78,6 +87,7 @@ export function readArguments(args: readonly string[]): Arguments {
   if (isStrict || prints) throw new WrongUsage(AGENT_ERRORS.needsValidateConfig());
   if (mode === undefined) return { kind: 'run', paths };
   if (mode === 'check-upgrade') return { kind: 'checkUpgrade', pid: pidFrom(values[mode]) };
+  if (mode === 'wal-position') return { kind: 'walPosition', paths };
   // After `--`, a path may begin with a dash.
   if (mode === 'supervise') return { kind: 'supervise', agentArgs: ['--', ...paths] };
   return { kind: 'generate', isSample: mode === 'generate-sample-config', dsn: values.dsn, file: paths[0] };
@@ -98,6 +108,7 @@ function parsed(args: readonly string[]) {
         'generate-sample-config': { type: 'boolean' },
         'generate-config': { type: 'boolean' },
         'check-upgrade': { type: 'string' },
+        'wal-position': { type: 'boolean' },
         dsn: { type: 'string' },
         print: { type: 'boolean', short: 'p' },
         supervise: { type: 'boolean' },

@@ -41,6 +41,7 @@ async function dispatch(wanted: Arguments): Promise<number> {
   if (wanted.kind === 'version') process.stdout.write(`kornak ${ownVersion()}\n`);
   if (wanted.kind === 'validate') return (await import('./validate.ts')).validate(wanted);
   if (wanted.kind === 'checkUpgrade') await (await import('./upgrade-check.ts')).checkUpgrade(wanted.pid);
+  if (wanted.kind === 'walPosition') await (await import('./wal-position.ts')).printWalPosition(wanted.paths);
   if (wanted.kind === 'generate') await (await import('./generate/generate.ts')).generate(wanted);
   if (wanted.kind === 'supervise') return superviseAgent(wanted.agentArgs);
   if (wanted.kind !== 'run') return exitStopped;

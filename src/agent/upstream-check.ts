@@ -4,27 +4,22 @@ import { join } from 'node:path';
 import { reasonOf } from '../core/basics/thrown.ts';
 import { keysBelow } from '../core/layout/keys.ts';
 import type { LocalPostgres } from '../core/model/local-postgres.ts';
-import { lsnToText } from '../core/model/lsn.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Log } from '../ports/log.ts';
 import type { Store } from '../ports/store.ts';
-import { confPathOf, type PostgresOptions, programIn } from '../postgres/access/base/options.ts';
+import { confPathOf, type PostgresOptions } from '../postgres/access/base/options.ts';
 import { isGenerated } from '../postgres/access/conf/postgresql-conf.ts';
 import { inEffect, readSettings } from '../postgres/access/conf/read-settings.ts';
-import { readControlData } from '../postgres/access/formats/control-data.ts';
-import { findMemberBinaries } from '../postgres/access/programs/binaries.ts';
 import { upstreamFromConninfo } from '../postgres/access/sql/conninfo.ts';
-import { readNewestTimeline } from '../postgres/access/wal/recovery-end.ts';
 import { awaitLeaderOfUpstream } from '../runtime/cluster/await-leader.ts';
 import { type Deadline, deadlineIn } from '../system/deadline.ts';
 import { exists, readIfPresent } from '../system/write-file.ts';
+import { endOfWal, READ_WAL_MS } from './end-of-wal.ts';
 import { logProblem } from './log/log-problem.ts';
 import { notifyService } from './notify-service.ts';
 
 /** Short, because a leader in failsafe mode is waiting for this agent. */
 const GLANCE_MS = 500;
-/** All WAL since the last restartpoint is read. */
-const READ_WAL_MS = 3_600_000;
 const UNKNOWN_UPSTREAM = 'another server';
 
 interface Surroundings {
@@ -105,21 +100,8 @@ async function positionText(options: PostgresOptions, isRunning: boolean, deadli
   const subject = `WAL position of ${options.memberName}`;
   try {
     const caveat = isRunning ? '; PostgreSQL may receive more, so restart this agent before you compare' : '';
-    return `${subject}: ${await endOfWal(options, deadline)}${caveat}`;
+    return `${subject}: ${(await endOfWal(options, deadline)).text}${caveat}`;
   } catch (error) {
     return `${subject}: unknown, so it may have the most WAL: ${reasonOf(error)}; correct that, and restart this agent`;
   }
-}
-
-/** The control file is not enough: it does not record WAL that was received and not yet replayed. */
-async function endOfWal(options: PostgresOptions, deadline: Deadline): Promise<string> {
-  const { dataDir, runAs } = options;
-  const found = await findMemberBinaries(options, deadline);
-  if (found.kind === 'missing') throw new Error(found.why);
-  const { dir, majorVersion } = found.binaries;
-  const file = await readControlData(programIn(dir, 'pg_controldata', options), dataDir, deadline);
-  if (typeof file === 'string') throw new Error(file);
-  const waldump = { program: programIn(dir, 'pg_waldump', options), majorVersion, runAs, deadline };
-  const { position } = await readNewestTimeline({ waldump, dataDir, onProgress: () => undefined }, file);
-  return `timeline ${position.timeline}, LSN ${lsnToText(position.lsn)}`;
 }

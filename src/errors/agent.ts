@@ -152,6 +152,11 @@ export const AGENT_ERRORS = {
       'waiting for a leader: etcd has no cluster at {prefix}, and this member is a standby of {upstream}, so it may lack commits',
     hint: 'if the address of etcd or the namespace is wrong, correct it and restart this agent; otherwise start the agent of the latest primary on this etcd; only if the primary is gone for good and stays off, start the agents of all standbys, compare their log lines "WAL position of", and on the one with the highest timeline, and then the highest LSN, run "touch {file}"',
   }),
+  walEndUnknown: defineError({
+    code: 'KN1125',
+    message: 'could not find where the WAL of {name} ends: {detail}',
+    hint: 'fix the cause, and run this again; until then, this member may have the most WAL',
+  }),
   apiListenFailed: defineError({
     code: 'KN1114',
     message: 'the REST API cannot listen on {address}: {detail}',

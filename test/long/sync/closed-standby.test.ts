@@ -1,16 +1,20 @@
 // A standby that restarts during a transaction with over 64 savepoints accepts no connections until the primary writes again.
+import { readFile, rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
+import { lsnFromText } from '../../../src/core/model/lsn.ts';
+import { AGENT_ERRORS } from '../../../src/errors/agent.ts';
 import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
-import { ownCluster, startMembers, startWriter } from '../../support/cluster-fixtures.ts';
+import { ownCluster, startMembers, startPair, startWriter } from '../../support/cluster-fixtures.ts';
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
+import { runKornak } from '../../support/run-kornak.ts';
 
 const LONG_JOB = `do $$ begin
   for i in 1..100 loop begin insert into imported values (i); exception when others then null; end; end loop;
   perform pg_sleep(600);
 end $$`;
 
-/** Cuts the power of all members during the job, and starts only the standbys. */
+/** Cuts the power of all members during the job, and starts only the standbys. Of two voters, the first lacks the last commits. */
 async function loseThePrimary(cluster: TestCluster, voters: number) {
   const [leader, ...standbys] = await startMembers(cluster);
   await cluster.synchronous(voters);
@@ -28,7 +32,10 @@ async function loseThePrimary(cluster: TestCluster, voters: number) {
     );
     await standby.sql('checkpoint');
   }
+  const [receiver] = voters > 1 ? await (standbys[0] as TestMember).sql('select pid from pg_stat_wal_receiver') : [];
+  if (receiver) process.kill(Number(receiver['pid']), 'SIGSTOP');
   await writer.acknowledges();
+  if (receiver) process.kill(Number(receiver['pid']), 'SIGKILL');
   await Promise.all([leader, ...standbys].map((member) => member.killNode()));
   for (const standby of standbys) standby.start();
   return { standbys, writer };
@@ -44,10 +51,10 @@ function advice(asked: TestMember, count: number): Promise<Map<string, string>> 
   return until('the plan has commands', ask, 120_000);
 }
 
-async function loggedEnd(member: TestMember): Promise<bigint> {
-  const { stdout } = await member.ctl('logs', '--member', member.name);
-  const [, high, low] = [...stdout.matchAll(/ at ([0-9A-F]+)\/([0-9A-F]+)/g)].at(-1) ?? [];
-  return BigInt(`0x${high}${low?.padStart(8, '0')}`);
+async function endOfWal(member: TestMember): Promise<bigint> {
+  const { stdout } = await runKornak(['--wal-position', member.file]);
+  const [, lsn = ''] = new RegExp(`^WAL position of ${member.name}: timeline 1, LSN (\\S+)\n$`).exec(stdout) ?? [];
+  return lsnFromText(lsn) ?? expect.fail(`no position in: ${stdout}`);
 }
 
 function type(command: string | undefined): Promise<string> {
@@ -68,10 +75,30 @@ test('the plan names the synchronous standby, and its command loses nothing', as
 test('in quorum mode, the plan says how to compare the standbys, and that loses nothing', async () => {
   const cluster = await ownCluster({ dcs: { synchronous_mode: 'quorum' } });
   const { standbys, writer } = await loseThePrimary(cluster, 2);
-  const [b, c] = standbys as [TestMember, TestMember];
-  const commands = await advice(b, 2);
-  const best = (await loggedEnd(b)) >= (await loggedEnd(c)) ? b : c;
-  await type(commands.get(best.name));
+  const [behind, ahead] = standbys as [TestMember, TestMember];
+  const commands = await advice(behind, 2);
+  expect((await behind.ctl('recover', '--plan')).stdout).toContain('kornak --wal-position FILE');
+  const end = await endOfWal(ahead);
+  expect(await endOfWal(behind)).toBeLessThan(end);
+  await type(commands.get(ahead.name));
   await writer.acknowledges(90_000);
   expect(await writer.lost()).toEqual([]);
+  const [, promotedAt = ''] = (await readFile(`${ahead.dataDir}/pg_wal/00000002.history`, 'utf8')).split('\t');
+  expect(lsnFromText(promotedAt)).toBe(end);
+});
+
+test('a standby that has lost WAL which it had replayed gives no position', async () => {
+  const cluster = await ownCluster({ members: ['a', 'b'] });
+  const { leader, replica } = await startPair(cluster);
+  await leader.sql('select pg_switch_wal()');
+  await leader.sql('create table later (id int)');
+  const [{ segment } = {}] = await leader.sql('select pg_walfile_name(pg_current_wal_lsn()) as segment');
+  await until('the table is replayed', async () => (await replica.sql(`select where to_regclass('later') > 0`)).at(0));
+  await replica.shutDown();
+  expect(await runKornak(['--wal-position', replica.file])).toMatchObject({ code: 0 });
+  await rm(`${replica.dataDir}/pg_wal/${String(segment)}`);
+  const { code, stdout, stderr } = await runKornak(['--wal-position', replica.file]);
+  expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
+  expect(stderr).toContain(AGENT_ERRORS.walEndUnknown.code);
+  expect(stderr).toContain('was replayed up to');
 });

@@ -116,9 +116,10 @@ function promotionLine({ cluster, facts }: Found, member: string): string {
 
 function comparisonText(found: Found, rivals: readonly string[]): string {
   return [
-    `Find where the WAL ends on each of ${rivals.join(', ')}, and promote only the member with the highest position.`,
-    'If the table says "at least", use the last position that PostgreSQL has logged there, as in "invalid record length at 0/5001A28".',
     BEFORE_PG_CTL,
+    `Then run "kornak --wal-position FILE" as root on each of ${rivals.join(', ')}. FILE is the member's configuration, usually /etc/kornak/kornak.yml.`,
+    'Promote only the member with the highest timeline, and then the highest LSN. Do not choose by the table or by the server log.',
+    'Both halves of an LSN are hexadecimal numbers, so 0/10000028 is higher than 0/FFFFF28.',
     ...rivals.map((name) => promotionLine(found, name)),
   ].join('\n');
 }
