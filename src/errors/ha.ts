@@ -10,7 +10,7 @@ export const HA_ERRORS = {
   primaryFenced: defineError({
     code: 'KN7002',
     message: 'killing PostgreSQL to prevent a second primary: {reason}',
-    hint: 'run "kornakctl list" to see the current leader; this member restarts PostgreSQL by itself',
+    hint: 'run "kornakctl list" to see the current leader; the agent restarts PostgreSQL by itself, unless it is shutting down',
   }),
   leaderLeaseLost: defineError({
     code: 'KN7003',
