@@ -199,6 +199,7 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     };
     const finding = {
       id: 'slot-abandoned',
+      condition: 'slot_abandoned',
       member: null,
       severity: 'warning',
       summary: 'Slot old_etl retains 14 GB of WAL',
