@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { repositoryOf } from '../../../lab/backup/repository.ts';
 import { backupsReady, HAS_PGBACKREST, repositoryFiles, writeSegments } from '../../support/backups.ts';
 import { LONG_LEASE, ownCluster, startMembers } from '../../support/cluster-fixtures.ts';
-import { TestMember, until } from '../../support/kornak-cluster.ts';
+import { type TestCluster, TestMember, until } from '../../support/kornak-cluster.ts';
 import {
   ctl,
   expectStateAt,
@@ -17,6 +17,21 @@ import {
   withRepository,
 } from '../../support/restores.ts';
 import { RCLONE, S3_KEYS, startS3 } from '../../support/s3-server.ts';
+
+/** A new cluster with the same etcd and repository. Its REST API has another login. */
+async function clusterBeside(source: TestCluster) {
+  const backup = { repository: { path: repositoryOf(source) }, prefer_replica: false };
+  const more = () => ({ etcd3: { hosts: source.etcd.endpoints.map((url) => url.replace('http://', '')) } });
+  const fresh = await ownCluster({
+    scope: 'fresh',
+    members: ['x', 'y'],
+    dcs: { kornak: { ...LONG_LEASE, backup } },
+    more,
+  });
+  const [leader] = await startMembers(fresh);
+  await backupsReady(leader);
+  return { fresh, leader };
+}
 
 describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
   test.skipIf(RCLONE === undefined)('restores in place from an encrypted repository in S3', async () => {
@@ -37,16 +52,7 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
     const backedUp = await withRepository({ dcs: { synchronous_mode: true } });
     const accident = await failOverAndDrop(backedUp);
     const source = backedUp.cluster;
-    const backup = { repository: { path: repositoryOf(source) }, prefer_replica: false };
-    const more = () => ({ etcd3: { hosts: source.etcd.endpoints.map((url) => url.replace('http://', '')) } });
-    const fresh = await ownCluster({
-      scope: 'fresh',
-      members: ['x', 'y'],
-      dcs: { kornak: { ...LONG_LEASE, backup } },
-      more,
-    });
-    const [leader] = await startMembers(fresh);
-    await backupsReady(leader);
+    const { fresh, leader } = await clusterBeside(source);
 
     const { plan, result } = await restore(leader, '--from-cluster', 'demo', '--to-time', accident.target);
 
@@ -57,6 +63,18 @@ describe.skipIf(!HAS_PGBACKREST)('with pgBackRest installed', () => {
     await until('the new cluster can back up', () => ctl(leader, 'backup', 'create').then(() => true), 60_000);
     const timeline = String(result.timeline).padStart(8, '0');
     expect(await repositoryFiles(source, new RegExp(`archive/demo/.*/${timeline}`))).toEqual([]);
+  });
+
+  test("a copy has the original's last commit, although the original refuses its login", async () => {
+    const original = await withRepository({ members: ['a'] });
+    const { leader } = await clusterBeside(original.cluster);
+    await original.leader.sql('select pg_switch_wal()');
+    await original.leader.sql('delete from orders where id > 500');
+
+    await restore(leader, '--from-cluster', 'demo', '--latest');
+
+    expect(await leader.log()).toContain('status code=401');
+    expect(await orderCount(leader)).toBe(500);
   });
 
   test('rebuilds a cluster whose members and etcd are all lost', async () => {

@@ -1,17 +1,15 @@
 // Extracts a backup and replays it to the target, continuing from wherever an earlier attempt ended.
 import { dirname, join } from 'node:path';
-import { reasonOf } from '../../../core/basics/thrown.ts';
 import { lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import { literal } from '../../../core/model/sql-quote.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
-import { callFeature } from '../../../client/feature-client.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
+import { isOver, pause } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { WalPath } from '../../repository/coverage.ts';
 import { withDiskWatch } from '../../../system/disk-watch.ts';
 import { RESERVE_BYTES } from '../../copies/disk-watch.ts';
-import { RESTORE_API } from '../api.ts';
 import { type Instance, scratchDirOf } from '../../copies/instance.ts';
 import type { Tablespace } from '../plan/catalog.ts';
 import { assertSameSystem, type Survey, survey } from '../plan/survey.ts';
@@ -24,6 +22,7 @@ import { extractCopy } from './copy-files.ts';
 import { CopyServer } from '../../copies/copy-server.ts';
 import { recoverKeptData } from './kept-data.ts';
 import { unlockTablespaces } from './late-tablespaces.ts';
+import { askToArchive } from './newest-wal.ts';
 import { parked, parkedTablespace, removeParked, walHomeOf } from '../../copies/places.ts';
 import { recover, type Recovery, TargetMissed } from './recover.ts';
 import { progressMeter } from './progress-meter.ts';
@@ -43,7 +42,6 @@ export interface Prepared {
   readonly stopped: string;
 }
 
-const ARCHIVE_MS = 30_000;
 const REPLAYING = 'replaying WAL';
 
 export function prepareCopy(local: Instance, preparation: Preparation): Promise<Prepared> {
@@ -137,19 +135,18 @@ async function extract(local: Instance, request: RestoreRequest, preparation: Pr
   const primary = local.drill === undefined ? found.primary : undefined;
   const tablespaces = found.tablespaces.map((tablespace) => ({ ...tablespace, path: homeOf(local, tablespace) }));
   await update({ tablespaces: tablespaces.map(({ path }) => path) });
-  // If this fails, recovery may still find the WAL on this member, or not need it.
-  const archiving =
-    primary &&
-    callFeature(local.context, primary, { ...RESTORE_API.archiveWal, budgetMs: ARCHIVE_MS }).catch((error: unknown) =>
-      local.context.log.log('WARNING', `could not archive the current WAL: ${reasonOf(error)}`),
-    );
+  const archiving = primary && askToArchive(local, primary, request);
   const phase = local.drill === undefined ? `restoring backup ${route.backup.label}` : 'restoring files';
   progress({ phase });
   const { label } = state();
   const meter = progressMeter(local.context.clock, phase, route.backup.bytes);
   const onProgress = (fraction: number): void => progress(meter(fraction));
   await extractCopy(local, { source, backup: route.backup, tablespaces, label, onProgress });
-  await archiving;
+  const archived = await archiving;
+  if (archived !== undefined && !isOver(archived)) {
+    progress({ phase: 'waiting for the original to archive its newest WAL' });
+    await pause(Infinity, archived);
+  }
   const majorVersion = (await directoryVersion(parked(local.dataDir, label))) ?? 0;
   await assertVersion(local, found.view, { ...found.catalog, majorVersion }, request);
   const server = await serverOn(local, label);
