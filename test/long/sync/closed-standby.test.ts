@@ -57,17 +57,26 @@ async function endOfWal(member: TestMember): Promise<bigint> {
   return lsnFromText(lsn) ?? expect.fail(`no position in: ${stdout}`);
 }
 
-function type(command: string | undefined): Promise<string> {
-  return runChecked([...AS_POSTGRES, 'env', '--chdir=/', 'sh', '-c', command ?? 'false']);
+/** Types the plan's steps on that member. */
+async function promote(cluster: TestCluster, member: TestMember, command: string | undefined): Promise<void> {
+  const { stdout: plan } = await member.ctl('recover', '--plan');
+  const type = (name: string) =>
+    member.ctl(name, ...(new RegExp(`"kornakctl ${name} (.*?)"`).exec(plan)?.[1] ?? expect.fail(plan)).split(' '));
+  expect(await type('pause')).toMatchObject({ code: 0 });
+  await runChecked([...AS_POSTGRES, 'env', '--chdir=/', 'sh', '-c', command ?? 'false']);
+  await until('it is the leader', async () => (await cluster.storeValue('leader')) === member.name);
+  expect(await type('resume')).toMatchObject({ code: 0 });
+  await cluster.streaming(1, 90_000);
+  expect(await member.log()).not.toContain('postgres.fenced');
 }
 
 test('the plan names the synchronous standby, and its command loses nothing', async () => {
   const cluster = await ownCluster({ dcs: { synchronous_mode: true } });
   const { standbys, writer } = await loseThePrimary(cluster, 1);
   const [asked] = standbys as [TestMember];
-  const [command] = (await advice(asked, 1)).values();
+  const [[name = '', command] = []] = await advice(asked, 1);
   expect((await asked.ctl('recover', '--plan')).stdout).toContain('Safe candidate');
-  await type(command);
+  await promote(cluster, cluster.member(name), command);
   await writer.acknowledges(90_000);
   expect(await writer.lost()).toEqual([]);
 });
@@ -80,7 +89,7 @@ test('in quorum mode, the plan says how to compare the standbys, and that loses 
   expect((await behind.ctl('recover', '--plan')).stdout).toContain('kornak --wal-position FILE');
   const end = await endOfWal(ahead);
   expect(await endOfWal(behind)).toBeLessThan(end);
-  await type(commands.get(ahead.name));
+  await promote(cluster, ahead, commands.get(ahead.name));
   await writer.acknowledges(90_000);
   expect(await writer.lost()).toEqual([]);
   const [, promotedAt = ''] = (await readFile(`${ahead.dataDir}/pg_wal/00000002.history`, 'utf8')).split('\t');

@@ -103,9 +103,15 @@ function bringBackText(cluster: string, candidate: string, unseen: readonly stri
   ].join('\n');
 }
 
-/** pg_ctl takes no lock, and the server accepts writes without a standby until its agent notices. */
-const BEFORE_PG_CTL =
-  'First make sure that the former primary stays off, and stop any client that connects to PostgreSQL without the proxies.';
+/** pg_ctl takes no lock. A server that is killed for that can restart as a standby that accepts no connections again. */
+function aroundPgCtl(cluster: string, steps: readonly string[]): string {
+  return [
+    'First make sure that the former primary stays off, and stop any client that connects to PostgreSQL without the proxies.',
+    `Run "kornakctl pause ${cluster} --wait". Outside maintenance mode, an agent kills a server that is promoted by hand.`,
+    ...steps,
+    `As soon as "kornakctl list" shows the new leader, run "kornakctl resume ${cluster} --wait".`,
+  ].join('\n');
+}
 
 function promotionLine({ cluster, facts }: Found, member: string): string {
   const command = facts.find(({ name }) => name === member)?.promoteCommand;
@@ -115,20 +121,19 @@ function promotionLine({ cluster, facts }: Found, member: string): string {
 }
 
 function comparisonText(found: Found, rivals: readonly string[]): string {
-  return [
-    BEFORE_PG_CTL,
-    `Then run "kornak --wal-position FILE" as root on each of ${rivals.join(', ')}. FILE is the member's configuration, usually /etc/kornak/kornak.yml.`,
+  return aroundPgCtl(found.cluster, [
+    `Run "kornak --wal-position FILE" as root on each of ${rivals.join(', ')}. FILE is the member's configuration, usually /etc/kornak/kornak.yml.`,
     'Promote only the member with the highest timeline, and then the highest LSN. Do not choose by the table or by the server log.',
     'Both halves of an LSN are hexadecimal numbers, so 0/10000028 is higher than 0/FFFFF28.',
     ...rivals.map((name) => promotionLine(found, name)),
-  ].join('\n');
+  ]);
 }
 
 function adviceText(found: Found, { kind, member }: RecoveryAdvice): string {
   const { cluster, facts, plan } = found;
   if (kind === 'compare') return comparisonText(found, plan.rivals ?? []);
   if (kind === 'open')
-    return `${member} has replayed its WAL but accepts no connections, so it cannot be elected.\n${BEFORE_PG_CTL}\n${promotionLine(found, member)}`;
+    return `${member} has replayed its WAL but accepts no connections, so it cannot be elected.\n${aroundPgCtl(cluster, [promotionLine(found, member)])}`;
   if (kind === 'await') return bringBackText(cluster, member, plan.unseen ?? []);
   if (kind === 'promote') return promotionLine(found, member);
   const again = 'If the cluster then has no primary, run this command again.';
