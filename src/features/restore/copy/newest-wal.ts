@@ -17,7 +17,7 @@ export async function askToArchive(
   primary: Member,
   request: RestoreRequest,
 ): Promise<Deadline | undefined> {
-  const { log, scope, clock } = local.context;
+  const { log, scope } = local.context;
   const unasked = within(local, ARCHIVES_UNASKED_MS);
   try {
     await callFeature(local.context, primary, { ...RESTORE_API.archiveWal, budgetMs: ARCHIVE_MS });
@@ -26,10 +26,6 @@ export async function askToArchive(
     log.log('WARNING', `could not archive the current WAL: ${reasonOf(error)}`);
     // A member has its own cluster's WAL too. Another cluster usually has another login, and its WAL is only in the archive.
     const isOther = (request.from_cluster ?? scope) !== scope;
-    return isOther && mayBeRecent(request.target, Date.parse(clock.wallAt())) ? unasked : undefined;
+    return isOther && request.target.kind !== 'backup' ? unasked : undefined;
   }
-}
-
-function mayBeRecent(target: RestoreRequest['target'], nowMs: number): boolean {
-  return target.kind === 'time' ? Date.parse(target.value) > nowMs - ARCHIVES_UNASKED_MS : target.kind !== 'backup';
 }

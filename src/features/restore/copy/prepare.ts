@@ -143,7 +143,8 @@ async function extract(local: Instance, request: RestoreRequest, preparation: Pr
   const onProgress = (fraction: number): void => progress(meter(fraction));
   await extractCopy(local, { source, backup: route.backup, tablespaces, label, onProgress });
   const archived = await archiving;
-  if (archived !== undefined && !isOver(archived)) {
+  // An attempt with a newer backup has waited already.
+  if (archived !== undefined && !isOver(archived) && state().missed.length === 0) {
     progress({ phase: 'waiting for the original to archive its newest WAL' });
     await pause(Infinity, archived);
   }
