@@ -14,8 +14,8 @@ const LONG_JOB = `do $$ begin
   perform pg_sleep(600);
 end $$`;
 
-/** Cuts the power of all members during the job, and starts only the standbys. Of two voters, the first lacks the last commits. */
-async function loseThePrimary(cluster: TestCluster, voters: number) {
+/** Cuts the power of the primary and the first standbys during the job, and starts only those standbys. Of two voters, the first lacks the last commits. */
+async function loseThePrimary(cluster: TestCluster, voters: number, restarted = 2) {
   const [leader, ...standbys] = await startMembers(cluster);
   await cluster.synchronous(voters);
   const writer = await startWriter(cluster);
@@ -36,8 +36,8 @@ async function loseThePrimary(cluster: TestCluster, voters: number) {
   if (receiver) process.kill(Number(receiver['pid']), 'SIGSTOP');
   await writer.acknowledges();
   if (receiver) process.kill(Number(receiver['pid']), 'SIGKILL');
-  await Promise.all([leader, ...standbys].map((member) => member.killNode()));
-  for (const standby of standbys) standby.start();
+  await Promise.all([leader, ...standbys.slice(0, restarted)].map((member) => member.killNode()));
+  for (const standby of standbys.slice(0, restarted)) standby.start();
   return { standbys, writer };
 }
 
@@ -63,7 +63,8 @@ async function promote(cluster: TestCluster, member: TestMember, command: string
   const type = (name: string) =>
     member.ctl(name, ...(new RegExp(`"kornakctl ${name} (.*?)"`).exec(plan)?.[1] ?? expect.fail(plan)).split(' '));
   expect(await type('pause')).toMatchObject({ code: 0 });
-  await runChecked([...AS_POSTGRES, 'env', '--chdir=/', 'sh', '-c', command ?? 'false']);
+  if (command?.startsWith('SELECT')) await member.sql(command, [], 60_000);
+  else await runChecked([...AS_POSTGRES, 'env', '--chdir=/', 'sh', '-c', command ?? 'false']);
   await until('it is the leader', async () => (await cluster.storeValue('leader')) === member.name);
   expect(await type('resume')).toMatchObject({ code: 0 });
   await cluster.streaming(1, 90_000);
@@ -81,14 +82,18 @@ test('the plan names the synchronous standby, and its command loses nothing', as
   expect(await writer.lost()).toEqual([]);
 });
 
-test('in quorum mode, the plan says how to compare the standbys, and that loses nothing', async () => {
+test.each([
+  { best: 'closed', restarted: 2 },
+  { best: 'open', restarted: 1 },
+])('in quorum mode, comparing the standbys loses nothing if the best one is $best', async ({ restarted }) => {
   const cluster = await ownCluster({ dcs: { synchronous_mode: 'quorum' } });
-  const { standbys, writer } = await loseThePrimary(cluster, 2);
+  const { standbys, writer } = await loseThePrimary(cluster, 2, restarted);
   const [behind, ahead] = standbys as [TestMember, TestMember];
   const commands = await advice(behind, 2);
   expect((await behind.ctl('recover', '--plan')).stdout).toContain('kornak --wal-position FILE');
   const end = await endOfWal(ahead);
-  expect(await endOfWal(behind)).toBeLessThan(end);
+  // A closed standby fetches the WAL that it lacks from an open one.
+  expect(await endOfWal(behind)).toBeLessThanOrEqual(restarted === 1 ? end : end - 1n);
   await promote(cluster, ahead, commands.get(ahead.name));
   await writer.acknowledges(90_000);
   expect(await writer.lost()).toEqual([]);

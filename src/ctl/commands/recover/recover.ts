@@ -106,7 +106,7 @@ function bringBackText(cluster: string, candidate: string, unseen: readonly stri
 /** pg_ctl takes no lock. A server that is killed for that can restart as a standby that accepts no connections again. */
 function aroundPgCtl(cluster: string, steps: readonly string[]): string {
   return [
-    'First make sure that the former primary stays off, and stop any client that connects to PostgreSQL without the proxies.',
+    'First make sure that the former primary stays off, and stop the applications. Until the last step, a commit would have only one copy.',
     `Run "kornakctl pause ${cluster} --wait". Outside maintenance mode, an agent kills a server that is promoted by hand.`,
     ...steps,
     `As soon as "kornakctl list" shows the new leader, run "kornakctl resume ${cluster} --wait".`,
@@ -120,12 +120,19 @@ function promotionLine({ cluster, facts }: Found, member: string): string {
     : `To promote ${member} now, run this on its machine as the owner of its data directory: ${command}`;
 }
 
+/** A failover cannot promote a rival that accepts connections either, because it needs the votes of the others. */
+function rivalLine(found: Found, member: string): string {
+  return found.facts.find(({ name }) => name === member)?.promoteCommand === undefined
+    ? `To promote ${member} now, run this on its machine in psql, as a superuser: SELECT pg_promote();`
+    : promotionLine(found, member);
+}
+
 function comparisonText(found: Found, rivals: readonly string[]): string {
   return aroundPgCtl(found.cluster, [
     `Run "kornak --wal-position FILE" as root on each of ${rivals.join(', ')}. FILE is the member's configuration, usually /etc/kornak/kornak.yml.`,
     'Promote only the member with the highest timeline, and then the highest LSN. Do not choose by the table or by the server log.',
     'Both halves of an LSN are hexadecimal numbers, so 0/10000028 is higher than 0/FFFFF28.',
-    ...rivals.map((name) => promotionLine(found, name)),
+    ...rivals.map((name) => rivalLine(found, name)),
   ]);
 }
 
