@@ -9,7 +9,7 @@ export const RELEASE_JOBS = [
   'debian-13/restore/right-data',
   'applications/vendure',
   // The previous release: its interfaces, its agents beside this one, and what it stored and installed.
-  'debian-13/upgrade/installed-0.12.0',
+  'debian-13/upgrade/installed-0.13.0',
   'debian-13/upgrade/rolling-upgrade',
   'upgrade/mixed-backups',
   'debian-13/upgrade/commands',

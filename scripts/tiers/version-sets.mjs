@@ -22,7 +22,7 @@ const FIXED = [
   // These always boot Debian 13.
   [/^(disasters\/emptied-bucket|setup\/ubuntu)$/, [13]],
   // The release check updates the last release's hosts on the newer Debian.
-  [/^upgrade\/installed-0\.(9|10|11|12)\.0$/, [13]],
+  [/^upgrade\/installed-0\.(9|10|11|12|13)\.0$/, [13]],
   // The guest boots the kernel of Debian 12.
   [/^setup\/small-machine$/, [12]],
   // This one preloads the libfaketime of Debian 12.

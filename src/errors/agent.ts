@@ -108,8 +108,8 @@ export const AGENT_ERRORS = {
   }),
   membersTooOld: defineError({
     code: 'KN1123',
-    message: 'this release cannot run beside {members}, where Kornak is older than 0.12.0',
-    hint: 'update every member to 0.12.0 first, or stop all agents and then update all members to this release',
+    message: 'this release cannot run beside {members}, where Kornak is older than 0.13.0',
+    hint: 'update every member to 0.12.0 and then to 0.13.0 first, or stop all agents and then update all members to this release',
   }),
   agentUnreadable: defineError({
     code: 'KN1124',

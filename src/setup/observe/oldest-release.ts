@@ -7,7 +7,7 @@ import { UNITS } from '../render/layout.ts';
 import { isRunning, type LeavingHost, packageVersion } from './facts.ts';
 import { upstreamVersion } from './versions.ts';
 
-export const OLDEST_RELEASE = '0.12.0';
+export const OLDEST_RELEASE = '0.13.0';
 
 export function isTooOld(version: string | undefined): boolean {
   return version !== undefined && !isAtLeast(upstreamVersion(version), OLDEST_RELEASE);

@@ -6,11 +6,11 @@ import { clusterOn, flagsFor, lacksVersion, upgrade, versionOf } from '../../sup
 import { switchOver } from '../../support/routing.ts';
 import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from '../upgrade/released-checkout.ts';
 
-test.skipIf(lacksVersion(16, 17, 18) || !historyHasRelease('0.12.0'))(
-  'the replica is linked, whichever member runs release 0.12.0',
+test.skipIf(lacksVersion(16, 17, 18) || !historyHasRelease('0.13.0'))(
+  'the replica is linked, whichever member runs release 0.13.0',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
   async () => {
-    const release = kornakAt(await buildRelease('0.12.0'));
+    const release = kornakAt(await buildRelease('0.13.0'));
     const cluster = await clusterOn(16, {
       members: ['a', 'b'],
       dcs: { synchronous_mode: true },

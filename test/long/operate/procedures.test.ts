@@ -11,7 +11,7 @@ import { backupJson, backupsReady, backupStatus, HAS_PGBACKREST, useSmallSegment
 import { LONG_LEASE, ownCluster, startMembers, startPair, startWriter } from '../../support/cluster-fixtures.ts';
 import { type ClusterOptions, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { ctl, scratchDirectory } from '../../support/restores.ts';
-import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from '../upgrade/released-checkout.ts';
+import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease, PREVIOUS_RELEASE } from '../upgrade/released-checkout.ts';
 
 const WAIT = { timeout: 30_000, interval: 250 };
 const PAIR = { members: ['a', 'b'], dcs: { kornak: LONG_LEASE } };
@@ -164,11 +164,11 @@ describe.skipIf(!HAS_PGBACKREST)("the manual's procedures", { timeout: 180_000 }
     expect(await writer.lost()).toEqual([]);
   });
 
-  test.skipIf(!historyHasRelease('0.12.0'))(
+  test.skipIf(!historyHasRelease(PREVIOUS_RELEASE))(
     'Going back one release',
     { timeout: BUILD_TIMEOUT_MS + 180_000 },
     async () => {
-      const release = await buildRelease('0.12.0');
+      const release = await buildRelease(PREVIOUS_RELEASE);
       const downgraded = new Set<string>();
       const cluster = await clusterWithBackups({
         members: ['a', 'b'],
@@ -197,7 +197,7 @@ describe.skipIf(!HAS_PGBACKREST)("the manual's procedures", { timeout: 180_000 }
         expect(await startTime()).toBe(before);
       }
 
-      expect((await oldCtl('version', cluster.scope)).stdout).not.toContain('0.13');
+      expect((await oldCtl('version', cluster.scope)).stdout).toContain(PREVIOUS_RELEASE);
       await backupsReady(leader);
       expect(JSON.parse((await oldCtl('backup', 'drill', '--json')).stdout)).toMatchObject({ ok: true, label });
       await cluster.synchronous();

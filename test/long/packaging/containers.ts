@@ -42,7 +42,7 @@ buildah inspect --type image localhost/kornak > "$dir/image.json"`;
 export async function buildImage(dir: string): Promise<void> {
   for (const path of ['packaging/container', '.dockerignore'])
     cpSync(join(PACKAGE_ROOT, path), join(dir, 'context', path), { recursive: true });
-  await buildPackage(join(dir, 'context/build'), '0.13.0');
+  await buildPackage(join(dir, 'context/build'), '0.14.0');
   const env = { dir, ...(await imageOf(selectedDebian())) };
   await runChecked(['unshare', '--net', '--mount', 'bash', '--norc', '-euc', BUILD], { env, timeoutMs: 900_000 });
 }

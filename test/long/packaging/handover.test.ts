@@ -43,7 +43,7 @@ describe.skipIf(machinesMissing())('an upgrade of the package', { timeout: 180_0
     room = await MachineRoom.create(['pg1']);
     machine = room.at('pg1');
     await machine.run(`apt-get -qq install ${LAB_PACKAGE}`);
-    await install('0.11.0');
+    await install('0.12.0');
     await machine.run(`mkdir -p /etc/kornak /etc/systemd/system/kornak.service.d; cat > ${FILE}`, CONFIG);
     await machine.run(
       'cat > /etc/systemd/system/kornak.service.d/name.conf',
@@ -54,14 +54,14 @@ describe.skipIf(machinesMissing())('an upgrade of the package', { timeout: 180_0
   }, 600_000);
   afterAll(() => room.remove());
 
-  test('is refused while a release before 0.12.0 runs, and accepted once that has stopped', async () => {
+  test('is refused while a release before 0.13.0 runs, and accepted once that has stopped', async () => {
     const before = await processes();
-    expect(await install('0.13.0')).toMatchObject({ code: 1, stderr: expect.stringContaining('0.12.0 first') });
-    expect(await machine.run("dpkg-query -Wf '${Version} ${Status}' kornak")).toBe('0.11.0 install ok installed');
+    expect(await install('0.14.0')).toMatchObject({ code: 1, stderr: expect.stringContaining('0.13.0 first') });
+    expect(await machine.run("dpkg-query -Wf '${Version} ${Status}' kornak")).toBe('0.12.0 install ok installed');
     expect(await processes()).toEqual(before);
 
     await machine.run('systemctl stop kornak');
-    expect(await install('0.12.0')).toMatchObject({ code: 0 });
+    expect(await install('0.13.0')).toMatchObject({ code: 0 });
     await machine.run('systemctl start kornak');
     await untilPrimary();
   });
@@ -69,7 +69,7 @@ describe.skipIf(machinesMissing())('an upgrade of the package', { timeout: 180_0
   test('leaves the old agent running if the new one does not accept its file', async () => {
     const before = await processes();
     await machine.run(`cp ${FILE} /root/valid.yml; iconv -t UTF-32 /root/valid.yml > ${FILE}`);
-    const { code, stderr } = await install('0.13.0');
+    const { code, stderr } = await install('0.14.0');
     expect(code).toBe(0);
     expect(stderr).toContain(AGENT_ERRORS.invalidConfig.code);
     expect(stderr).toContain('dpkg-reconfigure kornak');

@@ -1,4 +1,4 @@
-// Runs docs/operate/debian-upgrade.md on a cluster that release 0.12.0 installed, under writes. Each test builds on the previous one.
+// Runs docs/operate/debian-upgrade.md on a cluster that release 0.13.0 installed, under writes. Each test builds on the previous one.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { nextReleaseRepository } from '../../../lab/debian/next-release.ts';
 import { REPOSITORY } from '../../../lab/machines/machine.ts';
@@ -17,7 +17,7 @@ const INSERT_KEYS = `INSERT INTO names SELECT chr(code) || n, chr(code) || n
 const CHECK_INDEXES = `SELECT bt_index_check(indexrelid, true) FROM pg_index WHERE indrelid = 'names'::regclass`;
 const STOP = 'systemctl stop kornak';
 const STOPPED_BY_APT = 'because it may sort text differently';
-const isSkipped = machinesMissing() ?? !historyHasRelease('0.12.0');
+const isSkipped = machinesMissing() ?? !historyHasRelease('0.13.0');
 
 describe.skipIf(isSkipped)('from Debian 12 to 13', { timeout: 900_000 }, () => {
   let lab: SetupLab;
@@ -67,7 +67,7 @@ describe.skipIf(isSkipped)('from Debian 12 to 13', { timeout: 900_000 }, () => {
     await onNodes(`ln -s ${REPOSITORY} /srv/bookworm; ln -s ${next} /srv/trixie
       sed -i 's|${REPOSITORY}|/srv/bookworm|' /etc/apt/sources.list; apt-get -qq update
       dpkg --remove postgresql; echo 'th_TH.UTF-8 UTF-8' > /etc/locale.gen; locale-gen`);
-    await installRelease(lab, '0.12.0');
+    await installRelease(lab, '0.13.0');
     client = lab.client(
       await lab.apply(clusterFile(NODES, 'backup: {repository: {path: /mnt/backups}, retention: {full: 9}}\n')),
     );

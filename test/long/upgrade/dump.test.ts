@@ -6,7 +6,7 @@ import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease } from './released-ch
 
 const COUNT = 'select count(*) as value from orders';
 
-test.skipIf(!historyHasRelease('0.8.0')).each(['0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'] as const)(
+test.skipIf(!historyHasRelease('0.8.0')).each(['0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0', '0.13.0'] as const)(
   'a dump of %s is restored on its own server and on a new one',
   { timeout: BUILD_TIMEOUT_MS },
   async (version) => {

@@ -24,56 +24,59 @@ const KEYS = `select count(*) as value from pg_constraint where conname in ('ret
 
 describe
   .skipIf(!historyHasRelease('0.7.0') || binDirOf(17) === undefined)
-  .each(['0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'] as const)('an import and release %s', (version) => {
-  let released: { startImport: typeof startImport; finishImport: typeof finishImport };
+  .each(['0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0', '0.13.0'] as const)(
+  'an import and release %s',
+  (version) => {
+    let released: { startImport: typeof startImport; finishImport: typeof finishImport };
 
-  beforeAll(async () => {
-    const dir = `${await buildRelease(version)}/dist/features/import`;
-    released = { ...(await import(`${dir}/start.js`)), ...(await import(`${dir}/follow/finish.js`)) };
-  }, BUILD_TIMEOUT_MS);
+    beforeAll(async () => {
+      const dir = `${await buildRelease(version)}/dist/features/import`;
+      released = { ...(await import(`${dir}/start.js`)), ...(await import(`${dir}/follow/finish.js`)) };
+    }, BUILD_TIMEOUT_MS);
 
-  async function begun() {
-    const [hosted, server] = await Promise.all([
-      startHosted(15),
-      LoneServer.start(17, undefined, { wal_retrieve_retry_interval: '200ms', archive_mode: 'off' }),
-    ]);
-    await hosted.sql(TABLES);
-    const target = targetOn(server);
-    await released.startImport(target, requestFor(hosted, { follow: true }));
-    return { hosted, server, target, leftovers: () => Promise.all([server.sql(LEFTOVERS), hosted.sql(LEFTOVERS)]) };
-  }
+    async function begun() {
+      const [hosted, server] = await Promise.all([
+        startHosted(15),
+        LoneServer.start(17, undefined, { wal_retrieve_retry_interval: '200ms', archive_mode: 'off' }),
+      ]);
+      await hosted.sql(TABLES);
+      const target = targetOn(server);
+      await released.startImport(target, requestFor(hosted, { follow: true }));
+      return { hosted, server, target, leftovers: () => Promise.all([server.sql(LEFTOVERS), hosted.sql(LEFTOVERS)]) };
+    }
 
-  test("the release's import is finished under writes, with its partitions and foreign keys", async () => {
-    const { hosted, server, target, leftovers } = await begun();
-    const orders = startOrders(hosted);
-    await hosted.sql('insert into jobs values (2)');
+    test("the release's import is finished under writes, with its partitions and foreign keys", async () => {
+      const { hosted, server, target, leftovers } = await begun();
+      const orders = startOrders(hosted);
+      await hosted.sql('insert into jobs values (2)');
 
-    expect(await finishImport(target, SHOP)).toMatchObject({ outcome: 'finished' });
-    await orders.expectAllIn((statement) => server.sql(statement, 'shop'));
-    expect(await server.sql('select count(*) as value from jobs, retries, tagged', 'shop')).toBe('2');
-    expect(await server.sql(KEYS, 'shop')).toBe('2');
-    await cleanUpImport(target, SHOP);
-    expect([...(await leftovers()), await server.sql(LEFTOVERS, 'shop')]).toEqual(['0', '0', '0']);
-  });
+      expect(await finishImport(target, SHOP)).toMatchObject({ outcome: 'finished' });
+      await orders.expectAllIn((statement) => server.sql(statement, 'shop'));
+      expect(await server.sql('select count(*) as value from jobs, retries, tagged', 'shop')).toBe('2');
+      expect(await server.sql(KEYS, 'shop')).toBe('2');
+      await cleanUpImport(target, SHOP);
+      expect([...(await leftovers()), await server.sql(LEFTOVERS, 'shop')]).toEqual(['0', '0', '0']);
+    });
 
-  test("the release's import is aborted after its finish was interrupted, which opens the source again", async () => {
-    const { hosted, target, leftovers } = await begun();
-    // The release would open the source itself if it could log in again.
-    const cutOff = `begin read write; alter role ${HOSTED.user} nologin; commit; ${END_IMPORT}`;
-    const interrupted = withFault(target, 'copying', () => inSource(hosted, cutOff));
-    await expect(released.finishImport(interrupted, SHOP)).rejects.toMatchObject(refusedWith(ERRORS.leftReadOnly));
-    await hosted.asProvider(`alter role ${HOSTED.user} login`, 'postgres');
+    test("the release's import is aborted after its finish was interrupted, which opens the source again", async () => {
+      const { hosted, target, leftovers } = await begun();
+      // The release would open the source itself if it could log in again.
+      const cutOff = `begin read write; alter role ${HOSTED.user} nologin; commit; ${END_IMPORT}`;
+      const interrupted = withFault(target, 'copying', () => inSource(hosted, cutOff));
+      await expect(released.finishImport(interrupted, SHOP)).rejects.toMatchObject(refusedWith(ERRORS.leftReadOnly));
+      await hosted.asProvider(`alter role ${HOSTED.user} login`, 'postgres');
 
-    await abortImport(target, SHOP);
-    await hosted.sql('insert into orders default values');
-    expect(await leftovers()).toEqual(['0', '0']);
-  });
+      await abortImport(target, SHOP);
+      await hosted.sql('insert into orders default values');
+      expect(await leftovers()).toEqual(['0', '0']);
+    });
 
-  test("the release's import is cleaned up after its finish, without a false report of late writes", async () => {
-    const { target, leftovers } = await begun();
-    await released.finishImport(target, SHOP);
+    test("the release's import is cleaned up after its finish, without a false report of late writes", async () => {
+      const { target, leftovers } = await begun();
+      await released.finishImport(target, SHOP);
 
-    await cleanUpImport(target, SHOP);
-    expect(await leftovers()).toEqual(['0', '0']);
-  });
-});
+      await cleanUpImport(target, SHOP);
+      expect(await leftovers()).toEqual(['0', '0']);
+    });
+  },
+);

@@ -37,7 +37,9 @@ async function readHistory(lab: SetupLab, sinceMs: number): Promise<() => Promis
   return async () => expect.soft(await read()).toEqual(before);
 }
 
-export function testTeamUpgrade(version: '0.7.0' | '0.8.0' | '0.9.0' | '0.10.0' | '0.11.0' | '0.12.0'): void {
+export function testTeamUpgrade(
+  version: '0.7.0' | '0.8.0' | '0.9.0' | '0.10.0' | '0.11.0' | '0.12.0' | '0.13.0',
+): void {
   test.skipIf(machinesMissing() ?? programsMissing('age-keygen', 'git') ?? !historyHasRelease(version))(
     'a fresh clone updates the cluster, which keeps its secrets, records and load history, archives, and fails over',
     { timeout: BUILD_TIMEOUT_MS + 900_000 },

@@ -16,12 +16,13 @@ const COMMITS = {
   '0.10.0': '25d7ffaaa547fa0607554b351fe0444d0f57ad59',
   '0.11.0': 'f3e4619144d71db0cda358cfc699c5a7a4849a86',
   '0.12.0': '379a6155fca64eb6c7b5b10d77a81f9966fa40d6',
+  '0.13.0': 'e4771473ff8a403b04d7eac2ce9aef975731d5fe',
 };
 
 type Release = keyof typeof COMMITS;
 
 /** The only release whose programs run beside this version. The others are built for what they store. */
-export const PREVIOUS_RELEASE = '0.12.0';
+export const PREVIOUS_RELEASE = '0.13.0';
 
 export const BUILD_TIMEOUT_MS = 600_000;
 

@@ -9,7 +9,19 @@ import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease, PREVIOUS_RELEASE } f
 
 test
   .skipIf(!historyHasRelease('0.2.0'))
-  .each(['0.2.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'] as const)(
+  .each([
+    '0.2.0',
+    '0.4.0',
+    '0.5.0',
+    '0.6.0',
+    '0.7.0',
+    '0.8.0',
+    '0.9.0',
+    '0.10.0',
+    '0.11.0',
+    '0.12.0',
+    '0.13.0',
+  ] as const)(
   'a restore that %s left with a stopped cluster can be completed and undone',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
   async (version) => {

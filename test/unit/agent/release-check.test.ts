@@ -38,7 +38,7 @@ test('it only warns if its PostgreSQL is running', async () => {
 });
 
 test.each([
-  ['the previous release', storedBy('0.12.0').member],
+  ['the previous release', storedBy('0.13.0').member],
   ['Patroni', '{"state":"running","version":"4.1.4"}'],
 ])('it starts beside %s without a word', async (_, key) => {
   for (const isPostgresRunning of [false, true])
@@ -52,6 +52,6 @@ test('the key of an old agent that has stopped does not count', async () => {
 });
 
 test('nor does the key that an updated agent is about to replace', async () => {
-  const later = await running(storedBy('0.12.0').member);
+  const later = await running(storedBy('0.13.0').member);
   expect(await startBeside(await running(storedBy('0.8.0').member), { later })).toEqual([]);
 });

@@ -3,15 +3,11 @@ import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { observeReference, type Reference } from './observe-reference.ts';
 import { released } from './released.ts';
 
-/** What they reported can no longer happen. */
-const RETIRED_CODES = ['KN0058', 'KN0153', 'KN2108'];
 const now = observeReference(PACKAGE_ROOT, { withInternal: true });
 
 test('the JSON fields, metrics, error codes and cluster file settings of the previous release still exist', () => {
   const missing = Object.entries(released('reference') as Reference).flatMap(([part, names]) =>
-    names
-      .filter((name) => now[part]?.includes(name) !== true && !RETIRED_CODES.includes(name))
-      .map((name) => `${name} in ${part}`),
+    names.filter((name) => now[part]?.includes(name) !== true).map((name) => `${name} in ${part}`),
   );
   expect(missing).toEqual([]);
 });

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 
 /** Its documented interfaces keep working, and its agents run beside this one. */
-export const PREVIOUS_RELEASE = '0.12.0';
+export const PREVIOUS_RELEASE = '0.13.0';
 
 /** A recording of a release. The README beside the files says how each was made. */
 export function released(

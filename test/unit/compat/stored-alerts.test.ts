@@ -9,7 +9,7 @@ import { availabilityOf } from '../../../src/features/probe/history.ts';
 import { HISTORY } from '../../../src/features/probe/status.ts';
 import { directoryWith, storedBy } from './stored.ts';
 
-test.each(['0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'] as const)(
+test.each(['0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0', '0.13.0'] as const)(
   'every alert of %s is still known, because the ledger drops the incidents of any other',
   (version) => {
     const names = storedBy(version).alertNames.split(' ');

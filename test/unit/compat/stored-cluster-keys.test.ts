@@ -1,6 +1,7 @@
 // The keys in etcd that belong to the whole cluster. etcd-keys.test.ts has those of a complete cluster.
 import { describe, expect, test } from 'vitest';
 import { featureSettingsOf } from '../../../src/config/features/feature-settings.ts';
+import { decodeAlone } from '../../../src/core/layout/alone-key.ts';
 import { decodeCluster } from '../../../src/core/layout/decode-cluster.ts';
 import { decodeFailover } from '../../../src/core/layout/failover-key.ts';
 import { keysFor } from '../../../src/core/layout/keys.ts';
@@ -132,5 +133,11 @@ describe('stored by 0.9.0', () => {
     const keys = Object.entries(stored.operations).map(([key, value]) => ({ key, value, modRevision: 1 }));
     const records = Object.values(stored.operations).map((text) => JSON.parse(text) as unknown);
     expect(operationsOf(keys as never, keysFor('service', 'batman'))).toEqual(records.toReversed());
+  });
+});
+
+describe('stored by 0.13.0', () => {
+  test("an operator's permission to commit without a standby", () => {
+    expect(decodeAlone(storedBy('0.13.0').alone)).toEqual({ value: { member: 'pg1', reason: 'operator' } });
   });
 });

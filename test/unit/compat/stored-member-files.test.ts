@@ -151,3 +151,10 @@ describe('stored by 0.12.0', () => {
     expect(await copyMark({ stateDir, dataDir, runAs: undefined })).toEqual({ kind });
   });
 });
+
+describe('stored by 0.13.0', () => {
+  test('the entries of a clone, beside the identities of its tablespaces', async () => {
+    const stateDir = await directoryWith(storedBy('0.13.0').files);
+    expect(await notedEntries({ stateDir } as never)).toEqual(['PG_VERSION', 'base']);
+  });
+});

@@ -96,3 +96,9 @@ describe('stored by 0.12.0', () => {
     expect(kinds).toEqual(['machine', 'reload', 'watchdog']);
   });
 });
+
+describe('stored by 0.13.0', () => {
+  test("a member's release", () => {
+    expect(decodeMember(storedBy('0.13.0').member).value.kornak?.release).toBe('0.13.0');
+  });
+});

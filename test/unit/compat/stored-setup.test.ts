@@ -8,6 +8,7 @@ import { fencedHosts } from '../../../src/features/health/facts/fenced-hosts.ts'
 import { readWindowState } from '../../../src/features/health/facts/window.ts';
 import { readSecrets } from '../../../src/setup/credentials/directory.ts';
 import { reconcileSecrets } from '../../../src/setup/credentials/history.ts';
+import { withImpliedProtection } from '../../../src/setup/credentials/implied-protection.ts';
 import { newerOnHosts } from '../../../src/setup/credentials/revisions.ts';
 import { secretsReplacementIn } from '../../../src/setup/credentials/secrets-replacement.ts';
 import { loadSecrets, readCopies } from '../../../src/setup/credentials/store.ts';
@@ -180,5 +181,14 @@ describe('stored by 0.9.0', () => {
     expect(WINDOW_SETTINGS.parse(JSON.parse(stored.files['window.json']))).toEqual(
       JSON.parse(stored.files['window.json']),
     );
+  });
+});
+
+describe('stored by 0.13.0', () => {
+  test('the secrets directory of a new cluster still gives a further host the default firewall', () => {
+    const spec = decode('cluster: shop\nnodes: {n1: 10.0.0.1, n2: 10.0.0.2, n3: 10.0.0.3}\n');
+    const secrets = new Map(Object.entries(storedBy('0.13.0').secrets));
+    expect(withImpliedProtection(spec, []).firewall).toBeUndefined();
+    expect(withImpliedProtection(spec, [], secrets).firewall).toEqual({ admins: [] });
   });
 });

@@ -40,6 +40,7 @@ interface Samples {
   };
   '0.11.0': Texts<'member' | 'usual' | 'alertNames'> & Record<'files' | 'lostFiles', Texts>;
   '0.12.0': Texts<'member' | 'alertNames'> & { files: Texts };
+  '0.13.0': Texts<'member' | 'alone' | 'alertNames'> & Record<'files' | 'secrets', Texts>;
 }
 
 export function storedBy<Version extends keyof Samples>(version: Version): Samples[Version] {

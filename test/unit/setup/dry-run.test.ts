@@ -17,7 +17,7 @@ case $script in
 esac
 `;
 
-function bareMachine(settings = '', packageVersion = '0.12.0') {
+function bareMachine(settings = '', packageVersion = '0.13.0') {
   const dir = mkdtempSync(join(tmpdir(), 'kornak-dry-run-'));
   onTestFinished(() => {
     vi.unstubAllEnvs();
@@ -63,8 +63,8 @@ test('"setup apply --dry-run" runs only the scripts of "setup plan", and writes 
 }, 120_000);
 
 test('a plan refuses a package file that is too old', async () => {
-  const { file, deb } = bareMachine('', '0.11.0');
+  const { file, deb } = bareMachine('', '0.12.0');
   const { code, session } = await runCtl(['setup', 'plan', file, '--package', deb]);
   expect(code).toBe(1);
-  expect(session.terminal.talkLines.join('\n')).toMatch(/KN0885.*version 0\.11\.0/);
+  expect(session.terminal.talkLines.join('\n')).toMatch(/KN0885.*version 0\.12\.0/);
 }, 120_000);

@@ -17,7 +17,7 @@ function withKornak(version: string, { isRunning = true, isConfigured = true } =
   return withFacts(seen, 'n2', { packages, unconfigured, services });
 }
 
-describe.each(['0.2.0', '0.9.0-2', '0.11.0'])('a node with Kornak %s', (version) => {
+describe.each(['0.2.0', '0.9.0-2', '0.12.0'])('a node with Kornak %s', (version) => {
   it('is refused while its agent runs', () => {
     expect(refusalOf(() => checkRunningReleases(withKornak(version).hosts))).toMatchObject({
       code: 'KN0891',
@@ -41,6 +41,6 @@ describe.each(['0.2.0', '0.9.0-2', '0.11.0'])('a node with Kornak %s', (version)
   });
 });
 
-it.each(['0.12.0', '0.12.0-2', '0.100.0', '1.0.0'])('a node with Kornak %s is accepted', (version) => {
+it.each(['0.13.0', '0.13.0-2', '0.100.0', '1.0.0'])('a node with Kornak %s is accepted', (version) => {
   expect(refusalOf(() => checkInstalledReleases(withKornak(version).hosts))).toBeUndefined();
 });

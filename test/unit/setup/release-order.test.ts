@@ -24,7 +24,7 @@ test('release 0.10.0 is not replaced by 0.9.0', () => {
 });
 
 test('a plan names a host that has the previous release, and leaves its package alone', () => {
-  const { notes, stages } = planFor(SPEC, withKornak('0.12.0'));
+  const { notes, stages } = planFor(SPEC, withKornak('0.13.0'));
   expect(notes.join()).toContain(`Kornak on n1 is older than ${ownVersion()}`);
   expect(stages).toEqual([]);
 });

@@ -1,0 +1,3 @@
+import { testTeamUpgrade } from './installed-by-team.ts';
+
+testTeamUpgrade('0.13.0');
