@@ -142,7 +142,7 @@ export class InstalledCluster {
     return until('a node is the primary', () => this.#findPrimary(), HEALTHY_WITHIN_MS);
   }
 
-  /** Waits until every node that is on streams from the primary, at least one synchronously, and leads clients to it. Returns the primary. */
+  /** Waits until every node that is on streams from the primary, at least one synchronously (in quorum mode all), and leads clients to it. Returns the primary. */
   healthy(): Promise<InstalledNode> {
     const check = async (): Promise<InstalledNode | undefined> => {
       const primary = await this.#protectedPrimary();
@@ -156,7 +156,7 @@ export class InstalledCluster {
     return until('the cluster is healthy', check, HEALTHY_WITHIN_MS);
   }
 
-  /** Makes `node` the primary. If it is not the synchronous standby, the one that is stops for a moment. */
+  /** Makes `node` the primary. If another node is the one named synchronous standby, that one stops for a moment. */
   async lead(node: InstalledNode): Promise<void> {
     const primary = await this.healthy();
     if (primary === node) return;
@@ -171,10 +171,18 @@ export class InstalledCluster {
     await this.healthy();
   }
 
-  /** Waits until the cluster is healthy, and returns a lookup by the roles that `GET /cluster` then shows. */
+  /**
+   * Waits until the cluster is healthy, and returns a lookup by the roles that `GET /cluster` then shows. In quorum mode, where the
+   * replicas are alike, `sync_standby` finds the first of them and `replica` the second.
+   */
   async roles(): Promise<(role: string) => InstalledNode> {
     const members = await this.members(await this.healthy());
-    return (wanted) => this.at(members.find(({ role }) => role === wanted)?.name ?? wanted);
+    const [first, second] = members.filter(({ role }) => role === 'quorum_standby');
+    const standIns = new Map([
+      ['sync_standby', first],
+      ['replica', second],
+    ]);
+    return (wanted) => this.at((members.find(({ role }) => role === wanted) ?? standIns.get(wanted))?.name ?? wanted);
   }
 
   /** The running nodes that have this address, such as the virtual IP. */
@@ -233,7 +241,9 @@ export class InstalledCluster {
     const members = await this.members(primary);
     const replicas = members.filter(({ name, state }) => state === 'streaming' && this.at(name).isOn);
     const isComplete = replicas.length === this.nodes.filter(({ isOn }) => isOn).length - 1;
-    return isComplete && replicas.some(({ role }) => role.endsWith('_standby')) ? primary : undefined;
+    const roles = new Set(replicas.map(({ role }) => role));
+    const isProtected = roles.has('quorum_standby') ? roles.size === 1 : roles.has('sync_standby');
+    return isComplete && isProtected ? primary : undefined;
   }
 
   async members(node: InstalledNode): Promise<readonly ListedMember[]> {

@@ -56,7 +56,7 @@ ${FEATURES}
 
 bootstrap:
   dcs:
-    synchronous_mode: true
+    synchronous_mode: ${ports.members.length === 3 ? 'quorum' : 'true'}
     kornak:
       require_standby: true
     postgresql:

@@ -6,7 +6,7 @@ export interface Topology {
   readonly primaries: readonly string[];
   /** The members that stream from the primary. */
   readonly streaming: readonly string[];
-  /** The primary has a synchronous standby. */
+  /** The primary has a synchronous standby. In quorum mode, a second replica must count too if there is one. */
   readonly isSynchronous: boolean;
 }
 
@@ -25,7 +25,8 @@ interface Row {
 const QUERY_TIMEOUT_MS = 1_000;
 const QUERY = `SELECT pg_is_in_recovery() AS in_recovery,
   ARRAY(SELECT application_name::text FROM pg_stat_replication WHERE state = 'streaming') AS streaming,
-  EXISTS (SELECT FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')) AS synchronous`;
+  EXISTS (SELECT FROM pg_stat_replication WHERE sync_state = 'sync')
+    OR (SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum') >= $1 AS synchronous`;
 
 /** Keeps one connection to each server for repeated queries. */
 export class TopologyWatch {
@@ -60,7 +61,7 @@ export class TopologyWatch {
     if (session === undefined) return undefined;
     this.#sessions.set(server.name, session);
     try {
-      const row = (await session.client.query<Row>(QUERY)).rows[0];
+      const row = (await session.client.query<Row>(QUERY, [this.#servers.length > 2 ? 2 : 1])).rows[0];
       if (row === undefined) return undefined;
       return { inRecovery: row.in_recovery, streaming: row.streaming, isSynchronous: row.synchronous };
     } catch {

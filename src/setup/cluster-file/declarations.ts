@@ -117,7 +117,8 @@ const POSTGRESQL = plainSection({
   )({ key: 'workload', default: 'oltp', description: 'What a new cluster is tuned for.' }),
   synchronousMode: synchronousMode({
     key: 'synchronous_mode',
-    description: 'on, quorum or off. A new cluster starts with on.',
+    description:
+      'quorum, on or off. A new cluster starts with quorum if it has exactly three nodes in one site, each of which may lead and be synchronous, and otherwise with on.',
   }),
   requiresStandby: flag({
     key: 'require_standby',

@@ -38,7 +38,7 @@ nodes:
 #  version: 15
 #  data_dir: /var/lib/postgresql/15/my-cluster
 #  workload: oltp # or mixed, analytics
-#  synchronous_mode: on # or quorum, off
+#  synchronous_mode: quorum # the default with three nodes in one site; or on, off
 #  require_standby: true # the default with three nodes; false lets the primary commit alone
 #  parameters:
 #    max_connections: 200

@@ -22,7 +22,7 @@ import { candidatesFor, checkGoodCopyStays, clusterFacts, lastCopies, withTagsOf
 import { accountActions } from './postgres-account.ts';
 import { onlyTestsRepositories, repositoryChecks, repositoryNotes } from './repository-checks.ts';
 import { siteNotes } from './site-notes.ts';
-import { standbyNotes } from './standby-notes.ts';
+import { quorumNotes, standbyNotes } from './standby-notes.ts';
 import { outlastClones, stopRequiringStandby } from './standby-steps.ts';
 import { type Plan, type Stage, type Step, stepsOf } from './step.ts';
 import { checkOneHost, checkTransition, type Transition, transitionOf } from './transition.ts';
@@ -432,6 +432,7 @@ class Planner {
     const running = this.#input.observation.cluster?.config;
     this.#notes.push(...archiveNotes(this.#stages, config, running));
     if (running !== undefined || !this.#transition.isLive) this.#notes.push(...standbyNotes(spec, config, running));
+    this.#notes.push(...quorumNotes(spec, config, this.#input.observation.cluster));
     if (running !== undefined) this.#notes.push(...bootstrapNotes(this.#stages, config, running));
     this.#notes.push(...updateNotes(this.#input.observation.hosts, spec), ...repositoryNotes(this.#stages, spec));
     return {

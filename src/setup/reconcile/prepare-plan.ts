@@ -35,6 +35,7 @@ import { virtualIpProblems } from '../observe/virtual-ip.ts';
 import { checkOrigin, type OriginOptions } from './file-origin.ts';
 import { planWithHealth } from './plan-with-health.ts';
 import { buildIfMissing, findPackageFile, packageName, type PackageOptions } from './package-file.ts';
+import { defaultsToQuorum } from '../plan/default-mode.ts';
 import { planAfterExpiry } from '../plan/expired-certificates.ts';
 import { firewallWarnings } from '../plan/firewall-checks.ts';
 import { keptVersion, missingPackages, optionalPackages, withoutStaleOffers } from '../plan/install-steps.ts';
@@ -283,6 +284,7 @@ async function baseOf(
     versions,
     installedPool,
     compressesWal: compressesWal({ spec, fixed, observation, probes }),
+    defaultsToQuorum: defaultsToQuorum(spec, observation),
     fileRecords: recordFiles(record, spec.text ?? '', hosts),
     hardware: nodes.length === 0 ? undefined : smallestHardware(nodes),
   };

@@ -18,6 +18,8 @@ export interface Blueprint {
   readonly hardware: Hardware | undefined;
   /** wal_compression is lz4 unless the cluster file states it. */
   readonly compressesWal?: boolean;
+  /** The mode is quorum unless the cluster file states one. If this is undefined, the nodes decide, as for a new cluster. */
+  readonly defaultsToQuorum?: boolean;
   readonly dynamicKeys: readonly (readonly string[])[];
   /** The programs' versions, by host name and package. They are unknown if no host is contacted. */
   readonly versions?: ReadonlyMap<string, ReadonlyMap<string, string>>;

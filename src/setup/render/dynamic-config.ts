@@ -12,7 +12,7 @@ import { LIMITS } from '../../features/admin/tune/limits.ts';
 import { proposeTuning } from '../../features/admin/tune/propose.ts';
 import { leafPaths, mapAt, type Path, valueAt, withValue } from '../cluster-file/setting-paths.ts';
 import type { Blueprint } from './blueprint.ts';
-import { REQUIRE_STANDBY, statedRequirement } from './possible-standbys.ts';
+import { REQUIRE_STANDBY, statedRequirement, suitsQuorum } from './possible-standbys.ts';
 import { ttlForPauseMs } from '../../core/settings/pause-tolerance.ts';
 import { TIMINGS } from '../../core/settings/timings.ts';
 
@@ -101,7 +101,8 @@ export function plannedConnections({ postgres }: ClusterSpec): number {
   return Number(postgres.parameters['max_connections']) || MAX_CONNECTIONS;
 }
 
-export type ConfigSource = Pick<Blueprint, 'spec' | 'hardware'> & Partial<Pick<Blueprint, 'fixed' | 'compressesWal'>>;
+export type ConfigSource = Pick<Blueprint, 'spec' | 'hardware'> &
+  Partial<Pick<Blueprint, 'fixed' | 'compressesWal' | 'defaultsToQuorum'>>;
 
 /** 0 if it is not known. */
 function versionOf({ spec, fixed }: ConfigSource): number {
@@ -146,9 +147,10 @@ export function initialConfig(source: ConfigSource): JsonRecord {
     ...(source.compressesWal === true && { wal_compression: 'lz4' }),
     ...Object.fromEntries(tuning.map(({ name, value }) => [name, value])),
   });
+  const isQuorum = source.defaultsToQuorum ?? suitsQuorum(spec);
   const defaults = {
     ...ttlFor(spec),
-    synchronous_mode: true,
+    synchronous_mode: isQuorum ? 'quorum' : true,
     ...(siteNames(hostsWith('database', spec.hosts)).length > 1 && { synchronous_cross_site: 'prefer_remote' }),
     failsafe_mode: true,
     kornak: {
@@ -193,10 +195,7 @@ export function withEssentials(patch: JsonRecord, current: JsonRecord, source: C
 }
 
 /** The changes that the cluster file asks for. A key that it no longer states returns to its default. */
-export function statedPatch(
-  current: JsonRecord,
-  blueprint: Pick<Blueprint, 'spec' | 'hardware' | 'dynamicKeys'>,
-): JsonRecord {
+export function statedPatch(current: JsonRecord, blueprint: ConfigSource & Pick<Blueprint, 'dynamicKeys'>): JsonRecord {
   const wanted = initialConfig(blueprint);
   let patch: JsonRecord = {};
   // A cluster that has never had this setting gets it only from the file, whatever becomes of its nodes.

@@ -9,6 +9,7 @@ import { type ClusterSpec, type Host, hostsWith, isSameHost } from '../../../src
 import { decodeClusterFile } from '../../../src/setup/cluster-file/read-cluster-file.ts';
 import type { HostFacts, MemberState, Observation, ObservedHost } from '../../../src/setup/observe/facts.ts';
 import { sha256 } from '../../../src/setup/observe/host-facts.ts';
+import { defaultsToQuorum } from '../../../src/setup/plan/default-mode.ts';
 import { makePlan } from '../../../src/setup/plan/make-plan.ts';
 import { stepTitle } from '../../../src/setup/plan/plan-text.ts';
 import type { Plan } from '../../../src/setup/plan/step.ts';
@@ -146,7 +147,8 @@ export function withDown(observation: Observation, name: string): Observation {
 }
 
 export function planFor(spec: ClusterSpec, observation: Observation, secrets?: Blueprint['secrets']): Plan {
-  return makePlan({ observation, base: blueprintOf(spec, secrets), packageFile: '/ops/kornak.deb' });
+  const base = { ...blueprintOf(spec, secrets), defaultsToQuorum: defaultsToQuorum(spec, observation) };
+  return makePlan({ observation, base, packageFile: '/ops/kornak.deb' });
 }
 
 export function titlesOf({ stages }: Plan, pattern = /./): readonly string[] {
