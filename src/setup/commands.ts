@@ -4,6 +4,7 @@ import { NO_PREPARE } from '../ctl/prepare-option.ts';
 import { collect, FORCE, PLAN_OPTIONS } from '../ctl/shared-options.ts';
 import type { Terminal } from '../ctl/terminal/terminal.ts';
 import { unpairedCa } from '../features/admin/cli/tls/command.ts';
+import { UPGRADE_CHOICES } from '../features/upgrade/commands.ts';
 import { SECRET_KINDS } from './credentials/secret-kinds.ts';
 import { drillCommand } from './drill/command.ts';
 import { recoverCommand } from './recover/command.ts';
@@ -74,6 +75,7 @@ const PLANNING = {
   '--allow-older-file': 'continue although this checkout has not seen the file that was applied last',
   ...OLDER_SECRETS,
   ...OLDER_KORNAKCTL,
+  ...UPGRADE_CHOICES,
   '--verbose': 'show every step, and the contents of new files',
 };
 

@@ -104,4 +104,31 @@ export const UPGRADE_ERRORS = {
     message: 'the restore_command of {member} would keep an upgraded replica from starting: {reason}',
     hint: 'give each major version its own archive, as with "/archive/$(cat PG_VERSION)/%f" in archive_command and restore_command, or remove restore_command until the new version has its own archive',
   }),
+  longReindex: defineError({
+    code: 'KN0290',
+    message:
+      'with the rebuild of the affected indexes, the cluster would stop for roughly {stop}, which is more than {limit}',
+    hint: 'accept that stop with --reindex-first, or accept wrong answers from those indexes until they are rebuilt with --reindex-later. Either option with --dry-run lists them',
+  }),
+  noRoomToReindex: defineError({
+    code: 'KN0291',
+    message: '{dir} on {member} has {free} free, and rebuilding the affected indexes before the start needs {needed}',
+    hint: 'free some space, or accept wrong answers from those indexes until they are rebuilt with --reindex-later',
+  }),
+  staleObjects: defineError({
+    code: 'KN0292',
+    message: 'the upgrade cannot rebuild these objects, so they may give wrong answers on the new version:{objects}',
+    hint: 'add --accept-stale, and after the upgrade do what each line says. Or drop the objects first',
+  }),
+  unfinished: defineError({
+    code: 'KN0293',
+    message: 'the cluster runs PostgreSQL {version}, but these steps of the upgrade failed: {steps}',
+    hint: 'correct what the result lists. Then run "kornakctl upgrade --resume", which rebuilds any index that is left',
+  }),
+  declinedInSetup: defineError({
+    code: 'KN0294',
+    message:
+      'the upgrade was not confirmed. The packages of PostgreSQL {version} stay installed, and the cluster is unchanged',
+    hint: 'apply the file again when you are ready, or set postgresql.version back',
+  }),
 };

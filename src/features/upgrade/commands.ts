@@ -1,6 +1,18 @@
 import { command, type FlagsOf } from '../../ctl/command-definition.ts';
 import { FORCE } from '../../ctl/shared-options.ts';
 
+/** `setup apply` passes these on. */
+export const UPGRADE_CHOICES = {
+  '--keep <member>': 'leave this replica stopped on the old version, as a way back from the upgrade',
+  '--reindex-first': {
+    help: 'rebuild the indexes that the upgrade affects before clients resume, even if that takes longer than they wait',
+    conflicts: ['reindexLater'],
+  },
+  '--reindex-later': 'rebuild those indexes after clients have resumed, and accept wrong answers until then',
+  '--accept-stale': 'accept the affected objects that the upgrade cannot rebuild, such as tsvector columns',
+  '--disable-subscriptions': 'accept that subscriptions stay disabled after an upgrade from a version before 17',
+};
+
 export const upgradeCommand = command('upgrade [cluster]', {
   group: 'Install and upgrade',
   summary: 'Upgrade to a newer major version; stops the cluster',
@@ -17,11 +29,9 @@ export const upgradeCommand = command('upgrade [cluster]', {
   options: {
     '--to <version>': 'new major version, such as 18',
     '--bin-dir <dir>': { help: "directory of the new version's programs on every member", path: 'text' },
-    '--keep <member>': 'leave this replica stopped on the old version, as a way back',
-    '--disable-subscriptions': 'accept that subscriptions stay disabled after an upgrade from a version before 17',
+    ...UPGRADE_CHOICES,
     '--allow-unknown-version': 'accept a major version with which this Kornak has not been tested',
     '--dry-run': 'check every member, show the plan and stop',
-    '--reindex-first': 'rebuild the affected indexes before clients resume, instead of concurrently',
     '--rehearse': 'like --dry-run, and upgrade a copy of the schema to predict the wait',
     '--resume': 'wait for a running or interrupted upgrade, and show its outcome',
     '--undo': "return to the kept member's data, and discard every commit since the upgrade",

@@ -12,7 +12,10 @@ export const UPGRADE_REQUEST = STEP_OF.extend({
   to: MAJOR,
   bin_dir: BIN_DIR.optional(),
   keep: z.string().min(1).optional(),
+  /** The indexes are rebuilt first by default. This accepts a stop that is longer than clients wait. */
   reindex_first: z.boolean().optional(),
+  reindex_later: z.boolean().optional(),
+  accept_stale: z.boolean().optional(),
   disable_subscriptions: z.boolean().optional(),
   allow_unknown_version: z.boolean().optional(),
 });
@@ -126,8 +129,10 @@ export const UPGRADE_PLAN = z.object({
   to: z.number(),
   members: z.array(MEMBER_PLAN),
   holds_clients: z.boolean(),
-  /** From the last rehearsal. Null if there was none. */
+  /** From the last rehearsal, plus `reindex_ms`. Null if there was no rehearsal. */
   expected_wait_ms: z.number().nullable(),
+  /** The estimate for the indexes that are rebuilt before clients resume, if there are any. */
+  reindex_ms: z.number().optional(),
   warnings: z.array(z.string()),
   /** Indexes and other stored results that the new version may compute differently. */
   affected: z
@@ -151,6 +156,8 @@ export const UPGRADE_OUTCOME = z
     pg_upgrade_ms: z.number().optional(),
     /** What is left for the operator. */
     notes: z.array(z.string()),
+    /** The steps that failed although the new version runs. The notes have the reasons. */
+    failed_steps: z.array(z.string()).optional(),
   })
   .meta({ id: 'UpgradeOutcome' });
 export type UpgradeOutcome = Shape<typeof UPGRADE_OUTCOME>;

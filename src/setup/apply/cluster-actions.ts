@@ -42,7 +42,6 @@ interface SwitchoverOptions extends Pick<Recheck, 'acceptedLosses'> {
 const STALLED_MS = 300_000;
 const HANDOVER_MS = 120_000;
 /** It includes rebuilding the statistics. */
-const UPGRADE_MS = 48 * 3_600_000;
 const PROMOTION_MS = 300_000;
 const NOTICED_MS = 20_000;
 /** A shutdown checkpoint can take an hour. */
@@ -276,15 +275,4 @@ export async function rollingRestart(runner: StepRunner, parameters: readonly st
     kornakctl('restart', runner.context.spec.name, '--rolling', '--pending', '--force'),
     PREPARATION_MS + STOP_MS * members.length,
   );
-}
-
-/** A refusal lists every problem, and success what is left to do, so neither is shortened. */
-export async function majorUpgrade(runner: StepRunner, to: number): Promise<void> {
-  const flags = runner.context.spec.postgres.allowsUnknownVersion ? ['--allow-unknown-version'] : [];
-  const { isOk, stdout, why } = await runner.try(
-    `{ errors=$(${kornakctl('upgrade', '--to', String(to), '--force', ...flags)} 2>&1 >&3) || { echo "$errors"; exit 1; }; } 3>&1`,
-    UPGRADE_MS,
-  );
-  if (isOk) runner.context.show?.(stdout.trim());
-  else await runner.fail(stdout.trim() || why);
 }

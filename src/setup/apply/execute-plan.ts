@@ -33,6 +33,7 @@ import { holdAt } from './alert-holds.ts';
 import { checkRepositoriesAreEmpty, checkRepository } from './check-repository.ts';
 import * as cluster from './cluster-actions.ts';
 import { deleteMemberKey, joinEtcd, leaveEtcd, restartEtcd, waitEtcd } from './etcd-actions.ts';
+import { majorUpgrade } from './major-upgrade.ts';
 import { dropOldLookup } from './old-lookup.ts';
 import type { SetupOperation } from './recorded.ts';
 import { reloadService } from './reload.ts';
@@ -87,7 +88,7 @@ const EXECUTORS: Executors<CommonAction> = {
   forgetMember: (runner, { name }) => cluster.forgetMember(runner, name),
   editConfig: (runner, { patch }) => cluster.editConfig(runner, patch),
   rollingRestart: (runner, { parameters }) => cluster.rollingRestart(runner, parameters),
-  majorUpgrade: (runner, { to }) => cluster.majorUpgrade(runner, to),
+  majorUpgrade,
   createDatabase: (runner, { database }) => createDatabase(runner, database),
   createUser: (runner, { user }) => createUser(runner, user),
   alterUser: (runner, { name, changes }) => alterUser(runner, name, changes),

@@ -32,6 +32,8 @@ export interface ApplyContext extends Pick<Blueprint, 'spec' | 'fixed' | 'secret
   readonly warn: (text: string) => void;
   /** Shows output that the user must read. */
   readonly show?: (text: string) => void;
+  /** Asks about what the plan could not show. Undefined for a run that must not prompt. */
+  readonly confirm?: ((question: string) => Promise<boolean>) | undefined;
   /** The id of this run's operation. A switchover or a rolling restart in a script becomes its child. */
   readonly parent?: string | undefined;
   /** False if the primary is to stop without waiting for cache warming and checkpoints. */

@@ -12,6 +12,25 @@ export interface VersionChange {
   readonly to: number;
 }
 
+/** The options that `setup apply` shares with `kornakctl upgrade`. */
+export interface UpgradeChoices {
+  readonly keep?: string | undefined;
+  readonly reindexFirst?: boolean | undefined;
+  readonly reindexLater?: boolean | undefined;
+  readonly acceptStale?: boolean | undefined;
+  readonly disableSubscriptions?: boolean | undefined;
+}
+
+export function upgradeFlags(choices: UpgradeChoices = {}): readonly string[] {
+  return [
+    ...(choices.keep === undefined ? [] : ['--keep', choices.keep]),
+    choices.reindexFirst === true && '--reindex-first',
+    choices.reindexLater === true && '--reindex-later',
+    choices.acceptStale === true && '--accept-stale',
+    choices.disableSubscriptions === true && '--disable-subscriptions',
+  ].filter((flag) => flag !== false);
+}
+
 /** The version of the primary, or else the one that all running nodes, or all nodes, have. Undefined if no host shows any data. */
 export function runningVersion({
   hosts,
@@ -89,11 +108,15 @@ export function extensionActions(
 }
 
 export function upgradeNotes(
-  change: { readonly from: number; readonly to: number },
+  change: VersionChange,
   { backup }: ClusterSpec,
+  keep: string | undefined,
 ): readonly string[] {
   return [
-    `Once PostgreSQL ${change.to} has started, only a backup leads back to ${change.from}.`,
+    "The upgrade's checks and its expected downtime are shown after the packages are installed, and before anything stops.",
+    keep === undefined
+      ? `Once PostgreSQL ${change.to} has started, only a backup leads back to ${change.from}. With --keep, a replica stays on ${change.from} as a way back.`
+      : `${keep} stays stopped on PostgreSQL ${change.from}, and cannot take over, until you run "kornakctl upgrade --finish" or "--undo".`,
     'Standby clusters, and other standbys that are not nodes, must be cloned again after the upgrade.',
     ...(backup === undefined
       ? ['The file configures no backups. An archive_command of your own must keep the WAL of each version apart.']

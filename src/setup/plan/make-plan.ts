@@ -17,7 +17,7 @@ import { HostModel } from './host-model.ts';
 import { hostNotes } from './host-notes.ts';
 import { installActions, tablespaceChecks } from './install-steps.ts';
 import { withLookupChange } from './lookup-change.ts';
-import { extensionActions, upgradeNotes, versionChange } from './major-upgrade.ts';
+import { extensionActions, type UpgradeChoices, upgradeFlags, upgradeNotes, versionChange } from './major-upgrade.ts';
 import { candidatesFor, checkGoodCopyStays, clusterFacts, lastCopies, withTagsOf } from './node-removal.ts';
 import { accountActions } from './postgres-account.ts';
 import { onlyTestsRepositories, repositoryChecks, repositoryNotes } from './repository-checks.ts';
@@ -34,6 +34,7 @@ export interface PlanInput {
   readonly base: BlueprintBase;
   /** Keeps the poolers' old lookup in a plan for another command, which must not wait until the user's own poolers have changed. */
   readonly keepsOldLookup?: boolean | undefined;
+  readonly upgrade?: UpgradeChoices;
   /** For hosts that lack Kornak. */
   readonly packageFile: string | undefined;
 }
@@ -61,12 +62,15 @@ class Planner {
   readonly #interim: Blueprint;
   readonly #stages: Stage[] = [];
   readonly #notes: string[] = [];
+  /** The node that stays stopped as the way back from a major upgrade. No step waits for it. */
+  #kept: string | undefined;
 
   constructor(input: PlanInput, transition: Transition) {
     const { observation, base } = input;
     const present = [...observation.hosts, ...transition.leaveLast];
     this.#input = input;
     this.#transition = transition;
+    this.#kept = observation.cluster?.members.find(({ data }) => data.tags?.[KEPT_TAG] === true)?.name;
     this.#models = transition.hosts.flatMap((host) => {
       const facts = present.find((each) => isSameHost(each, host))?.facts;
       return facts === undefined ? [] : [new HostModel(host, facts)];
@@ -162,7 +166,7 @@ class Planner {
 
   /** It comes before any file changes, so that the hosts are as they were if it is refused or rolled back. */
   #upgrade(): void {
-    const { observation, base } = this.#input;
+    const { observation, base, upgrade } = this.#input;
     const change = versionChange(base.spec, observation);
     const [node] = this.#staying('database');
     if (change === undefined || node === undefined) return;
@@ -171,8 +175,10 @@ class Planner {
         (action) => model.step(action),
       ),
     );
-    this.#serial('Upgrade PostgreSQL', [...installs, node.step({ kind: 'majorUpgrade', ...change })]);
-    this.#notes.push(...upgradeNotes(change, base.spec));
+    const step = node.step({ kind: 'majorUpgrade', ...change, flags: upgradeFlags(upgrade) });
+    this.#serial('Upgrade PostgreSQL', [...installs, step]);
+    this.#notes.push(...upgradeNotes(change, base.spec, upgrade?.keep));
+    this.#kept = upgrade?.keep ?? this.#kept;
   }
 
   /** Starts etcd members and nodes that belong to the cluster already, or all of them for a new cluster. They need each other to come up. */
@@ -418,8 +424,7 @@ class Planner {
   }
 
   #add(stage: Stage): void {
-    const kept = this.#input.observation.cluster?.members.find(({ data }) => data.tags?.[KEPT_TAG] === true)?.name;
-    const steps = stage.steps.filter(({ kind, host }) => kind !== 'waitMember' || host.name !== kept);
+    const steps = stage.steps.filter(({ kind, host }) => kind !== 'waitMember' || host.name !== this.#kept);
     if (steps.length > 0) this.#stages.push({ ...stage, steps });
   }
 

@@ -70,7 +70,8 @@ const TITLES: Titles = {
   editConfig: () => 'change the dynamic configuration',
   rollingRestart: ({ parameters }) =>
     `restart PostgreSQL on one node at a time, with a switchover, for ${parameters.join(', ') || 'the pending changes'}`,
-  majorUpgrade: ({ from, to }) => `upgrade the cluster from PostgreSQL ${from} to ${to}, which stops it meanwhile`,
+  majorUpgrade: ({ from, to, flags }) =>
+    `upgrade the cluster from PostgreSQL ${from} to ${to}${flags.length > 0 ? ` with ${flags.join(' ')}` : ''}, which stops it meanwhile`,
   createDatabase: ({ database }) => `create database ${database} and its roles`,
   createUser: ({ user, isNew }) =>
     `${isNew ? 'create' : 'update'} user ${user.name}, with ${user.access} access to ${user.database}`,

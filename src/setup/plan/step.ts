@@ -67,7 +67,7 @@ export type CommonAction =
   | { readonly kind: 'deleteMemberKey' | 'forgetProxy' | 'forgetMember'; readonly name: string }
   | { readonly kind: 'editConfig'; readonly before: JsonRecord; readonly patch: JsonRecord }
   | { readonly kind: 'rollingRestart'; readonly parameters: readonly string[] }
-  | { readonly kind: 'majorUpgrade'; readonly from: number; readonly to: number }
+  | { readonly kind: 'majorUpgrade'; readonly from: number; readonly to: number; readonly flags: readonly string[] }
   | { readonly kind: 'createDatabase'; readonly database: string }
   /** A user that is not new keeps its password. */
   | { readonly kind: 'createUser'; readonly user: UserSpec; readonly isNew: boolean }

@@ -73,7 +73,7 @@ export async function applyPrepared(
 ): Promise<number> {
   const { plan, base, observation, secretsDir } = prepared;
   const hasSteps = plan.stages.length > 0;
-  await carryOut({ ...prepared, prepares: options.prepare }, shellFor, terminal);
+  await carryOut({ ...prepared, prepares: options.prepare, confirm: prompter(options, terminal) }, shellFor, terminal);
   const reminders = [
     ...plan.notes.map((note) => `Note: ${note}`),
     ...prepared.warnings.map((text) => `Warning: ${text}`),
@@ -107,7 +107,8 @@ export async function carryOut(
     record,
     executors = {},
     prepares,
-  }: Prepared & Pick<ApplyContext, 'prepares'>,
+    confirm,
+  }: Prepared & Pick<ApplyContext, 'prepares' | 'confirm'>,
   shellFor: ShellFor,
   terminal: Terminal,
   command = 'apply',
@@ -127,6 +128,7 @@ export async function carryOut(
     nodes,
     executors,
     prepares,
+    confirm,
     warn: (text: string) => terminal.talk(`Warning: ${text}`),
   };
   const reachable = [...observation.hosts, ...observation.leaving].filter(({ facts }) => facts !== undefined);
@@ -139,10 +141,22 @@ export async function approve(prepared: Shown, options: ApplyOptions, terminal: 
   const { plan } = prepared;
   if (options.plan !== undefined && options.plan !== planId(plan))
     throw new Refusal(SETUP_ERRORS.planChanged({ current: planId(plan), expected: options.plan }));
-  const needsAnswer = plan.stages.length > 0 && options.force !== true && options.plan === undefined;
+  const needsAnswer = plan.stages.length > 0 && mayPrompt(options);
   printPlan(prepared, options, terminal, needsAnswer);
   const details = planLines(plan, false).join('\n');
   await confirmPlan({ needsAnswer, details, declined: SETUP_ERRORS.declined() }, {}, terminal);
+}
+
+function mayPrompt({ force, plan }: ApplyOptions): boolean {
+  return force !== true && plan === undefined;
+}
+
+function prompter(options: ApplyOptions, terminal: Terminal): ApplyContext['confirm'] {
+  if (!mayPrompt(options)) return undefined;
+  return (question) => {
+    terminal.progress(undefined);
+    return terminal.confirm(question);
+  };
 }
 
 async function withPlan(

@@ -39,7 +39,7 @@ import { defaultsToQuorum } from '../plan/default-mode.ts';
 import { planAfterExpiry } from '../plan/expired-certificates.ts';
 import { firewallWarnings } from '../plan/firewall-checks.ts';
 import { keptVersion, missingPackages, optionalPackages, withoutStaleOffers } from '../plan/install-steps.ts';
-import { extensionPackages } from '../plan/major-upgrade.ts';
+import { extensionPackages, type UpgradeChoices } from '../plan/major-upgrade.ts';
 import { makePlan, type PlanInput } from '../plan/make-plan.ts';
 import { identityProblems, postgresVersion, type Preflight, preflightProblems } from '../plan/preflight.ts';
 import { missingDirectoryWarnings } from '../plan/repository-checks.ts';
@@ -68,7 +68,12 @@ import { pauseProblems } from '../plan/pause-problems.ts';
 import { readPackageFile } from '../observe/read-package.ts';
 
 export interface PlanOptions
-  extends Pick<PlanInput, 'keepsOldLookup'>, PackageOptions, VersionFlags, Pick<OriginOptions, 'allowOlderFile'> {
+  extends
+    Pick<PlanInput, 'keepsOldLookup'>,
+    PackageOptions,
+    UpgradeChoices,
+    VersionFlags,
+    Pick<OriginOptions, 'allowOlderFile'> {
   readonly allowOlderSecrets?: boolean | undefined;
   /** The name of this machine in the file. */
   readonly local?: string | undefined;
@@ -220,6 +225,7 @@ async function prepareWith(
     base,
     packageFile: isProblem(found) ? undefined : found,
     keepsOldLookup: options.keepsOldLookup,
+    upgrade: options,
   };
   if (adoption !== undefined) {
     refuse(adoptionProblems(adoption, observation, base, secretsDir), terminal);

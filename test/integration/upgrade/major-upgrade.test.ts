@@ -57,6 +57,7 @@ test.skipIf(IS_MISSING)('the data and the answers survive an upgrade and the usu
   const { problem, result } = await (await startUpgrade(primary, major, { bin_dir: `${prefix}/bin` }))();
   expect(problem).toBeUndefined();
   expect(result).toMatchObject({ members: [{ action: 'upgrade' }, { action: 'link' }], notes: ['Rebuilt 1 index.'] });
+  expect(await primary.log()).toMatch(/rebuilt index public\.by_name[^]*starting the new version/);
   expect((await upgrade(primary, '--finish')).notes).toEqual(['Removed the old files on a, b.']);
   for (const member of cluster.members) {
     expect(await debianTool(member, 'pg_dropcluster', '--stop', '15', 'kornak-test')).toContain('does not exist');

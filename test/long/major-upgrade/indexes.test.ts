@@ -69,6 +69,7 @@ test.skipIf(process.getuid?.() !== 0)('an index is not rebuilt on a disk that it
     '1',
   );
   const child: RunningOperation['child'] = (_, work) => work({ signal: host.signal } as RunningOperation);
-  const notes = await rebuild?.concurrently({ child }, () => undefined);
-  expect(notes?.join()).toMatch(/^Rebuilt 1 index[^]*tight in database postgres: its disk has/);
+  const result = await rebuild?.concurrently({ child }, () => undefined);
+  expect(result?.isComplete).toBe(false);
+  expect(result?.notes.join()).toMatch(/^Rebuilt 1 index[^]*tight in database postgres: its disk has/);
 });

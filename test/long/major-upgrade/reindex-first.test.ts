@@ -32,7 +32,7 @@ test.skipIf(lacksVersion(17, 18))(
     cloned.signal('SIGHUP');
     await until('the replica is delayed', async () => (await cloned.show('recovery_min_apply_delay')) === '1ms');
     const reached = await watchPhases(primary);
-    await startUpgrade(primary, 18, { reindex_first: true });
+    await startUpgrade(primary, 18);
     await reached('rebuilding the indexes before the start');
     await expect(cluster.primary(ELECTION_MS)).rejects.toThrow('one member accepts writes');
 

@@ -88,7 +88,10 @@ describe.skipIf(lacksVersion(13, 17, 18) || !historyHasRelease('0.3.0'))('an upg
       String.raw`create table twins as select unnest(array[U&'\A7DC', U&'\019B']) as word; create unique index twin on twins (lower(word))`,
     );
 
-    const output = await ctl(primary, 'upgrade', '--force', ...flagsFor(18));
+    const later = ['upgrade', '--force', '--reindex-later', ...flagsFor(18)];
+    expect((await primary.ctl(...later)).stderr).toMatch(/KN0292[^]*one_each/);
+    const { code, stdout: output, stderr } = await primary.ctl(...later, '--accept-stale');
+    expect([code, stderr]).toEqual([1, expect.stringContaining('KN0293')]);
     expect(output).toMatch(/pg_upgrade: .*Unicode[^]*public\.by_word/);
     expect(output).toMatch(/may give wrong answers[^]*unique index public\.by_word[^]*index public\.by_trigram/);
     expect(output).toMatch(
@@ -106,7 +109,7 @@ describe.skipIf(lacksVersion(13, 17, 18) || !historyHasRelease('0.3.0'))('an upg
     await withQuery(shop, async (query) => {
       await query("begin; insert into twins values ('open')");
       const [{ pid } = {}] = await query('select pg_backend_pid() as pid');
-      const resumed = upgrade(primary, '--resume');
+      const resumed = primary.ctl('upgrade', '--resume', '--json');
       await until('the blocker is named', async () => {
         const { task } = (await primary.api('/kornak/upgrade/status')).json as unknown as UpgradeStatus;
         return task?.progress?.waiting_for?.includes(`session ${String(pid)} `);
@@ -120,10 +123,40 @@ describe.skipIf(lacksVersion(13, 17, 18) || !historyHasRelease('0.3.0'))('an upg
       );
       await query('commit');
       await cancelled;
-      expect((await resumed).notes.join()).toContain('REINDEX INDEX CONCURRENTLY public.twin');
+      const { ok, result } = JSON.parse((await resumed).stdout) as { ok: boolean; result: UpgradeOutcome };
+      expect([ok, result.notes.join()]).toEqual([false, expect.stringContaining('CONCURRENTLY public.twin')]);
     });
     expect(await valueAt(shop, INVALID)).toBe('0');
     expect((await upgrade(primary, '--resume')).notes).toEqual(['Rebuilt 1 index.']);
+  });
+
+  test('refuses a stale column until it is accepted, and fails if an index cannot be rebuilt first', async () => {
+    const cluster = await clusterOn(17, { members: ['a'] });
+    const [primary] = await startMembers(cluster);
+    const shop = shopOf(primary);
+    await createWords(primary);
+    await valueAt(
+      shop,
+      String.raw`create table twins as select unnest(array[U&'\A7DC', U&'\019B']) as word; create unique index twin on twins (lower(word));
+        create table articles as select to_tsvector('english', 'added') as words`,
+    );
+
+    const refused = await primary.ctl('upgrade', '--force', ...flagsFor(18));
+    expect([refused.code, await versionOf(cluster)]).toEqual([1, 17]);
+    expect(refused.stderr).toMatch(/KN0292[^]*column public\.articles\.words[^]*--accept-stale/);
+
+    const { code, stdout, stderr } = await primary.ctl('upgrade', '--force', '--accept-stale', ...flagsFor(18));
+    expect([code, stderr]).toEqual([1, expect.stringContaining('KN0293')]);
+    expect(stdout).toMatch(
+      /to rebuild indexes[^]*Rebuilt 3 indexes[^]*clients resumed before.*\n {2}unique index public\.twin/,
+    );
+    expect([await versionOf(cluster), await valueAt(shop, FOUND)]).toEqual([18, '1,1']);
+
+    await valueAt(shop, String.raw`delete from twins where word = U&'\019B'`);
+    expect((await upgrade(primary, '--resume')).notes).toEqual([
+      'Rebuilt 1 index.',
+      expect.stringContaining('articles.words'),
+    ]);
   });
 
   test("in Debian's layout rolls back, rebuilds before clients resume, is undone, and is finished", async () => {
@@ -145,11 +178,11 @@ describe.skipIf(lacksVersion(13, 17, 18) || !historyHasRelease('0.3.0'))('an upg
     expect(cluster.members.filter(({ dataDir }) => existsSync(`${dataDir}.pgconf`))).toEqual([]);
 
     const again = await watchPhases(primary);
-    const ended = await startUpgrade(primary, 18, { keep: kept.name, reindex_first: true });
+    const ended = await startUpgrade(primary, 18, { keep: kept.name });
     await again('running pg_upgrade');
     chmodSync(debianDir(linked, 17), 0o555);
     expect(await until('the first answer', () => valueAt(shopOf(primary), FOUND), 120_000)).toBe('1,1');
-    expect(((await ended()).result as UpgradeOutcome).notes).toEqual([]);
+    expect(((await ended()).result as UpgradeOutcome).notes).toEqual(['Rebuilt 3 indexes.']);
     expect(await primary.log()).toMatch(/rebuilt exclusion constraint[^]*starting the new version/);
     await expect.poll(() => valueAt(shopOf(linked), FOUND), { timeout: 30_000 }).toBe('1,1');
     expect(await registered()).toEqual([false, true, true]);

@@ -35,10 +35,22 @@ describe.skipIf(machinesMissing() ?? !existsSync(prefix))('a new major version',
     expect((await lab.plan(clusterFile(NODES))).stdout).toContain('Nothing to change');
   });
 
+  it('shows the downtime, and changes nothing if the operator then declines', async () => {
+    const { code, stdout, stderr } = await lab.tryApply(clusterFile(NODES, VERSION), `< <(printf 'y\\nn\\n')`);
+    expect([code, stderr]).toEqual([1, expect.stringContaining(UPGRADE_ERRORS.declinedInSetup.code)]);
+    expect(stdout).toContain('The cluster stops for about');
+    expect(await versionsOn(NODES)).toEqual(NODES.map(() => String(lab.room.postgresVersion)));
+  });
+
   it('is installed without losing a commit, and the old one can be removed', async () => {
-    expect(await lab.apply(clusterFile(NODES, VERSION))).toContain('kornakctl upgrade --finish');
-    expect(await versionsOn(NODES)).toEqual(NODES.map(() => String(major)));
+    const kept = (await lab.members(1)).find(({ Role }) => Role !== 'Leader')?.Member;
+    expect(await lab.apply(clusterFile(NODES, VERSION), `--force --keep ${kept}`)).toMatch(
+      /kept stopped on the old version[^]*The cluster stops for about[^]*runs PostgreSQL[^]*kornakctl upgrade --finish/,
+    );
     await lab.node(1).run('kornakctl upgrade --finish --force');
+    await expect
+      .poll(() => versionsOn(NODES).catch(() => []), { timeout: 120_000, interval: 1_000 })
+      .toEqual(NODES.map(() => String(major)));
     const remove = `DEBIAN_FRONTEND=noninteractive apt-get -qq remove postgresql-${lab.room.postgresVersion}`;
     await onNodes(remove, [...NODES, 4]);
     expect((await lab.plan(clusterFile(NODES, VERSION))).stdout).toContain('Nothing to change');

@@ -38,11 +38,13 @@ const HEALTHY: Findings = {
   running: [],
   clientTimeoutMs: 120_000,
   rehearsedMs: 10_000,
+  reindexMs: undefined,
 };
 
 test.each<[string, string, Partial<Findings>]>([
   ['a healthy cluster', '', {}],
   ['the same version', 'KN0270', { from: 18 }],
+  ['both times for the rebuild', 'KN0270', { request: { to: 18, reindex_first: true, reindex_later: true } }],
   ['keeping the primary', 'KN0270', { request: { to: 18, keep: 'a' } }],
   ['a standby cluster', 'KN7404', { view: cluster({ config: configKey({ standby_cluster: { host: 'other' } }) }) }],
   [

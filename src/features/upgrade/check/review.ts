@@ -31,6 +31,8 @@ export interface Findings extends Situation {
   readonly clientTimeoutMs: number | undefined;
   /** pg_upgrade on a copy of the schema, and linking the real number of files. */
   readonly rehearsedMs: number | undefined;
+  /** Undefined if no index is rebuilt before the start. */
+  readonly reindexMs: number | undefined;
 }
 
 /** A weekly backup that is a day late. */
@@ -50,6 +52,8 @@ export function firstObstacle({ view, primary, from, request }: Situation): Prob
   const { to, keep } = request;
   if (to <= from)
     return UPGRADE_ERRORS.usage({ reason: `the cluster runs PostgreSQL ${from}, so --to must be higher` });
+  if (request.reindex_first === true && request.reindex_later === true)
+    return UPGRADE_ERRORS.usage({ reason: 'give only one of --reindex-first and --reindex-later' });
   if (from < OLDEST_MANAGED_MAJOR)
     return notReady(
       `PostgreSQL ${from} is older than ${OLDEST_MANAGED_MAJOR}`,
@@ -73,15 +77,16 @@ export function clusterObstacle(view: ClusterView, primary: string): Problem | u
 }
 
 export function planOf(findings: Findings): UpgradePlan {
-  const { view, from, request, reports, rehearsedMs, clientTimeoutMs } = findings;
+  const { view, from, request, reports, rehearsedMs, reindexMs, clientTimeoutMs } = findings;
   const members = view.members.map((member) => memberPlan(member, findings));
-  const waitMs = rehearsedMs === undefined ? null : rehearsedMs + transferMs(findings.facts) + OVERHEAD_MS;
+  const waitMs = stopMs(findings.facts, rehearsedMs) + (reindexMs ?? 0);
   return {
     from,
     to: request.to,
     members,
     holds_clients: clientTimeoutMs !== undefined,
-    expected_wait_ms: waitMs,
+    expected_wait_ms: rehearsedMs === undefined ? null : waitMs,
+    reindex_ms: reindexMs,
     warnings: [
       ...versionWarnings(view, from, request.to),
       ...warningsOf(findings, waitMs),
@@ -96,6 +101,11 @@ export function planOf(findings: Findings): UpgradePlan {
       ...backupProblems(findings),
     ],
   };
+}
+
+/** Without the rebuild of indexes. Without a rehearsal, it lacks the time of pg_upgrade too. */
+export function stopMs(facts: Facts, rehearsedMs = 0): number {
+  return rehearsedMs + transferMs(facts) + OVERHEAD_MS;
 }
 
 export function transferMs({ catalogBytes }: Facts): number {
@@ -229,12 +239,11 @@ function subscriptionNames({ subscriptions }: Facts): string {
 
 function warningsOf(
   { facts, from, view, backupAgeMs, clientTimeoutMs = Infinity }: Findings,
-  waitMs: number | null,
+  waitMs: number,
 ): readonly string[] {
   const outsiders = facts.standbys.filter((standby) => !view.members.some(({ name }) => name === standby));
   return [
-    waitMs !== null &&
-      waitMs > clientTimeoutMs &&
+    waitMs > clientTimeoutMs &&
       `PgBouncer lets clients wait for ${durationText(clientTimeoutMs)}, so they would get errors. Raise its query_wait_timeout first.`,
     backupAgeMs === undefined && 'Kornak takes no backups of this cluster. Make sure that you have a recent one.',
     backupAgeMs === undefined &&

@@ -22,7 +22,7 @@ import { checkColumnOptions } from './column-options.ts';
 import { type Facts, readFacts } from './facts.ts';
 import { checkMember, type Trial } from './member-check.ts';
 import { rehearse, whyNoRehearsal } from './rehearse.ts';
-import { firstObstacle, originLimit, planOf } from './review.ts';
+import { firstObstacle, originLimit, planOf, stopMs } from './review.ts';
 import { textNeeds } from './text-support.ts';
 
 export interface Survey {
@@ -31,6 +31,8 @@ export interface Survey {
   readonly changes: TextChanges | undefined;
 }
 
+/** PgBouncer resumes as soon as a primary is running, so this only limits a pause after which none does. */
+export const PAUSE_MS = 3_600_000;
 const CHECK_MS = 600_000;
 /** PgBouncer's default query_wait_timeout, for a router that does not report it. */
 const DEFAULT_TIMEOUT_S = 120;
@@ -64,6 +66,16 @@ export async function survey(
     { request, facts, trial },
   );
   local.signal.throwIfAborted();
+  const waits = { clientTimeoutMs: await clientTimeoutMs(local), rehearsedMs: await rehearsedMs(local, to) };
+  // Clients without PgBouncer fail during any stop, but a long one must still be the operator's choice.
+  const limitMs = Math.min(waits.clientTimeoutMs ?? DEFAULT_TIMEOUT_S * 1_000, PAUSE_MS);
+  const known = { request, limitMs, stopMs: stopMs(facts, waits.rehearsedMs) };
+  const { affected, changes, reindexMs, ...indexes } = await planIndexes(
+    local,
+    known,
+    facts,
+    reports.get(context.name),
+  );
   const plan = planOf({
     ...situation,
     facts,
@@ -73,10 +85,9 @@ export async function survey(
       .list()
       .filter(({ state }) => state === 'running')
       .map(({ kind }) => kind),
-    clientTimeoutMs: await clientTimeoutMs(local),
-    rehearsedMs: await rehearsedMs(local, to),
+    ...waits,
+    reindexMs,
   });
-  const { affected, changes, ...indexes } = await planIndexes(local, request, facts, reports.get(context.name));
   const problems = [...plan.problems, ...indexes.problems, ...repositories.problems];
   return {
     plan: { ...plan, problems, affected, warnings: [...plan.warnings, ...warnings, ...indexes.warnings] },

@@ -13,21 +13,31 @@ function memberLine({ name, action, reason }: MemberPlan): string {
   return `  ${name}: ${ACTIONS[action]}${reason === undefined ? '' : ` (${reason})`}`;
 }
 
+/** A list has one indented line for each entry. Any other line break is escaped when it is printed. */
+function linesOf(text: string): readonly string[] {
+  return text.split(/\n(?= {2})/);
+}
+
 export function planLines(cluster: string, plan: UpgradePlan): readonly string[] {
-  const { from, to, members, expected_wait_ms: waitMs, warnings } = plan;
+  const { from, to, members, expected_wait_ms: waitMs, reindex_ms: reindexMs, warnings } = plan;
   return [
     `Upgrade cluster ${cluster} from PostgreSQL ${from} to ${to}. All checks passed.`,
     ...members.map(memberLine),
     waitMs === null
       ? 'The cluster stops while pg_upgrade runs. Use --rehearse to learn for how long.'
       : `The cluster stops for about ${durationText(waitMs)}, going by the last rehearsal.`,
+    ...(reindexMs === undefined
+      ? []
+      : [
+          `${waitMs === null ? 'It stays stopped for' : 'That includes'} roughly ${durationText(reindexMs)} to rebuild indexes, going by their sizes.`,
+        ]),
     plan.holds_clients
       ? "PgBouncer's clients wait meanwhile. Other connections are closed."
       : 'All connections are closed, because no PgBouncer is registered.',
     ...(members.some(({ action }) => action === 'keep')
       ? []
       : ['Without --keep, only a backup leads back once the new version has started.']),
-    ...warnings.map((warning) => `Warning: ${warning}`),
+    ...warnings.flatMap((warning) => linesOf(`Warning: ${warning}`)),
   ];
 }
 
@@ -39,8 +49,8 @@ export function outcomeLines(cluster: string, result: UpgradeOutcome): readonly 
     ...(stoppedMs === undefined
       ? []
       : [`It was stopped for ${durationText(stoppedMs)}, of which pg_upgrade took ${durationText(pgUpgradeMs)}.`]),
-    ...notes,
-    ...(outcome === 'finished'
+    ...notes.flatMap(linesOf),
+    ...(outcome === 'finished' || (result.failed_steps ?? []).length > 0
       ? []
       : ['When you have checked your applications, run "kornakctl upgrade --finish" to remove the old files.']),
   ];

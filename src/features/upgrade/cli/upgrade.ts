@@ -10,9 +10,11 @@ import { followTask } from '../../../ctl/follow-task.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
+import { KornakError } from '../../../errors/kornak-error.ts';
+import type { Problem } from '../../../errors/problem.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { timeToText } from '../../../ctl/typed-time.ts';
-import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
+import { failureJson, reportingFailure } from '../../../ctl/output/json-failure.ts';
 import { confirmPlan, print } from '../../../ctl/confirm-plan.ts';
 import { UPGRADE_API } from '../api.ts';
 import { clusterObstacle, refusalOf } from '../check/review.ts';
@@ -27,6 +29,8 @@ interface Command {
   readonly cluster: string;
   readonly view: ClusterView;
   readonly flags: UpgradeFlags;
+  /** Fails the command after its result has been printed, without a second JSON object. */
+  readonly unfinished: Problem[];
 }
 
 const ACTIONS = { to: start, resume, undo, finish };
@@ -34,13 +38,18 @@ const LOST = new Set<string>([HOST_ERRORS.taskInterrupted.code, HOST_ERRORS.task
 const RESUME_MS = 180_000;
 const POLL_MS = 500;
 
-export const upgrade = withJsonFailure(async (named: string | undefined, flags: UpgradeFlags, session: Session) => {
-  const action = actionOf(flags);
-  const cluster = namedCluster(named, session);
-  const { view } = await readExisting(cluster, session);
-  await ACTIONS[action]({ session, cluster, view, flags });
+export async function upgrade(named: string | undefined, flags: UpgradeFlags, session: Session): Promise<number> {
+  const unfinished: Problem[] = [];
+  await reportingFailure(session.terminal, flags.json === true, async () => {
+    const action = actionOf(flags);
+    const cluster = namedCluster(named, session);
+    const { view } = await readExisting(cluster, session);
+    await ACTIONS[action]({ session, cluster, view, flags, unfinished });
+    return 0;
+  });
+  if (unfinished[0] !== undefined) throw new KornakError(unfinished[0]);
   return 0;
-});
+}
 
 function usage(reason: string): Refusal {
   return new Refusal(UPGRADE_ERRORS.usage({ reason }));
@@ -56,12 +65,14 @@ function actionOf(flags: UpgradeFlags): keyof typeof ACTIONS {
       flags.keep,
       flags.rehearse,
       flags.reindexFirst,
+      flags.reindexLater,
+      flags.acceptStale,
       flags.disableSubscriptions,
       flags.allowUnknownVersion,
     ].some((flag) => flag !== undefined)
   )
     throw usage(
-      '--bin-dir, --keep, --rehearse, --reindex-first, --disable-subscriptions and --allow-unknown-version need --to',
+      '--bin-dir, --keep, --rehearse, --reindex-first, --reindex-later, --accept-stale, --disable-subscriptions and --allow-unknown-version need --to',
     );
   if (action === 'resume' && flags.dryRun === true) throw usage('--resume has no dry run');
   if (flags.to !== undefined && !/^\d\d$/.test(flags.to)) throw usage('--to must be a major version, such as 18');
@@ -75,6 +86,8 @@ async function start(command: Command): Promise<void> {
     bin_dir: flags.binDir,
     keep: flags.keep,
     reindex_first: flags.reindexFirst,
+    reindex_later: flags.reindexLater,
+    accept_stale: flags.acceptStale,
     disable_subscriptions: flags.disableSubscriptions,
     allow_unknown_version: flags.allowUnknownVersion,
   };
@@ -183,5 +196,8 @@ async function follow(command: Command, member: Member, task: TaskRecord, plan?:
     if (!(error instanceof Refusal) || !LOST.has(error.problem.code)) throw error;
     throw new Refusal(UPGRADE_ERRORS.interrupted({ member: member.name, detail: error.message }));
   });
-  print(command, outcomeLines(command.cluster, result), { plan, result });
+  const { version, failed_steps: steps = [] } = result;
+  const problem = steps.length === 0 ? undefined : UPGRADE_ERRORS.unfinished({ version, steps: steps.join('; ') });
+  print(command, outcomeLines(command.cluster, result), { ...(problem && failureJson(problem)), plan, result });
+  if (problem !== undefined) command.unfinished.push(problem);
 }

@@ -29,6 +29,12 @@ import {
 export type Connect = <T>(database: string, work: (query: Query) => Promise<T>) => Promise<T>;
 type Progress = RunningOperation['progress'];
 
+export interface RebuildResult {
+  readonly notes: readonly string[];
+  /** False if an index that was to be rebuilt was not. Objects that can only be reported do not count. */
+  readonly isComplete: boolean;
+}
+
 /** An operation of its own, which can be cancelled although the upgrade no longer can. */
 export const REBUILD_STEP = { kind: 'upgrade', detail: 'rebuild indexes' } as const;
 const KEY = 'indexes';
@@ -72,6 +78,14 @@ export async function recordChanges(
   await context.keys.update(KEY, () => ({ version: 1, system_id: systemId, changes }));
 }
 
+export function resumedEarly(reasons: readonly string[]): readonly string[] {
+  return listed('Warning: clients resumed before all indexes were rebuilt, and may have had wrong answers:', reasons);
+}
+
+function needsConcurrentWork({ kind }: Affected): boolean {
+  return kind === 'leftover' || kind === 'index' || kind === 'unique index';
+}
+
 export class IndexRebuild {
   readonly #local: UpgradingMember;
   readonly #changes: TextChanges;
@@ -103,18 +117,18 @@ export class IndexRebuild {
     return findAffected(connect, this.#changes, this.#since);
   }
 
-  /** On a server without clients. An index that fails is tried again, and reported, by `concurrently`. */
-  async offline(connect: Connect, signal: AbortSignal, progress: Progress): Promise<void> {
+  /** On a server without clients. An index that fails is tried again by `concurrently`. */
+  async offline(connect: Connect, signal: AbortSignal, progress: Progress): Promise<RebuildResult> {
     await this.#each(rebuildOrder(await this.left(connect), true), { signal, progress }, ({ database, name }) =>
       connect(database, (query) => reindex(query, 'INDEX', name)),
     );
+    return { notes: [...this.#count(), ...resumedEarly(this.#failures)], isComplete: this.#failures.length === 0 };
   }
 
-  /** Returns the notes for the operator. */
-  async concurrently(operation: Pick<RunningOperation, 'child'>, progress: Progress): Promise<readonly string[]> {
+  async concurrently(operation: Pick<RunningOperation, 'child'>, progress: Progress): Promise<RebuildResult> {
     const { context } = this.#local;
     let left = await this.left();
-    if (left.some(({ kind }) => ['leftover', 'index', 'unique index'].includes(kind))) {
+    if (left.some(needsConcurrentWork)) {
       await operation
         .child(REBUILD_STEP, ({ signal }) => this.#rebuild(left, signal, progress))
         .catch((error: unknown) => this.#failures.push(reasonOf(error)));
@@ -122,8 +136,8 @@ export class IndexRebuild {
     }
     const lines = left.map(remedyLine);
     for (const line of lines) context.log.log('WARNING', `upgrade: not rebuilt: ${line}`);
-    return [
-      ...(this.#rebuilt === 0 ? [] : [`Rebuilt ${this.#rebuilt} ${this.#rebuilt === 1 ? 'index' : 'indexes'}.`]),
+    const notes = [
+      ...this.#count(),
       ...listed(
         'Warning: the rebuild is incomplete. Fix the cause, and run "kornakctl upgrade --resume":',
         this.#failures,
@@ -131,6 +145,11 @@ export class IndexRebuild {
       ...listed('Warning: these may give wrong answers until you act:', lines),
       ...listed('After that, record the new collation versions:', await this.#refreshVersions(left)),
     ];
+    return { notes, isComplete: this.#failures.length === 0 && !left.some(needsConcurrentWork) };
+  }
+
+  #count(): readonly string[] {
+    return this.#rebuilt === 0 ? [] : [`Rebuilt ${this.#rebuilt} ${this.#rebuilt === 1 ? 'index' : 'indexes'}.`];
   }
 
   async #rebuild(left: readonly Affected[], signal: AbortSignal, progress: Progress): Promise<void> {

@@ -1,4 +1,4 @@
-// What follows the start of the new version. Clients are served again, so a failure here is a note and fails nothing.
+// What follows the start of the new version. Clients are served again, so a step that fails is reported, and the others still run.
 import { followsLeader, isRunningPrimary } from '../../../client/members/roles.ts';
 import type { RunningOperation } from '../../../client/record/operation.ts';
 import { reasonOf } from '../../../core/basics/thrown.ts';
@@ -27,6 +27,7 @@ import { withNamedWaits } from './waits.ts';
 
 const POLL_MS = 25;
 const KEEPS_STATISTICS_SINCE = 18;
+const REINDEX = 'rebuilding the indexes';
 const WAIT_MS = 60_000;
 const OUTDATED = `SELECT quote_ident(name) AS name FROM pg_available_extensions WHERE installed_version <> default_version ORDER BY 1`;
 
@@ -83,12 +84,16 @@ async function lastSteps(
   const journal = await switchedJournal(local);
   const { from, to } = journal;
   const notes: string[] = [];
+  const failed: string[] = [];
   const attempt = async (phase: string, work: () => Promise<readonly string[]>): Promise<void> => {
     progress({ phase });
     context.log.log('INFO', `upgrade: ${phase}`);
-    notes.push(
-      ...(await work().catch((error: unknown) => [`The step "${phase}" failed, so do it by hand: ${reasonOf(error)}`])),
-    );
+    try {
+      notes.push(...(await work()));
+    } catch (error) {
+      notes.push(`The step "${phase}" failed, so do it by hand: ${reasonOf(error)}`);
+      failed.push(phase);
+    }
     local.signal.throwIfAborted();
   };
   // Wrong answers are more urgent than the statistics, unless there are none at all.
@@ -106,11 +111,12 @@ async function lastSteps(
     await attempt('starting a full backup', () => startBackup(local));
   }
   let hasTriedAll = false;
-  await attempt('rebuilding the indexes', async () => {
+  await attempt(REINDEX, async () => {
     const rebuild = await IndexRebuild.open(local, to.system_id);
-    const left = (await rebuild?.concurrently(operation, progress)) ?? [];
+    const result = await rebuild?.concurrently(operation, progress);
+    if (result?.isComplete === false) failed.push(REINDEX);
     hasTriedAll = local.member.status()?.isPrimary === true;
-    return left;
+    return result?.notes ?? [];
   });
   if (isFirst && hasStatistics) await attempt('rebuilding the statistics', () => analyze(local));
   // Otherwise the next primary continues.
@@ -122,7 +128,7 @@ async function lastSteps(
   await attempt('listing the extensions to update', () => extensionNotes(local));
   if (from.major < KEEPS_LOGICAL_SINCE)
     await attempt('listing the disabled subscriptions', () => subscriptionNotes(local));
-  return { outcome: 'upgraded', version: to.major, notes };
+  return { outcome: 'upgraded', version: to.major, notes, failed_steps: failed };
 }
 
 async function awaitReplicas(

@@ -1,23 +1,23 @@
-// With --reindex-first, the primary rebuilds the indexes between the commit and its start, on a server that no client can reach.
+// Without --reindex-later, the primary rebuilds the indexes between the commit and its start, on a server that no client can reach.
 // It cannot be earlier, because a rebuild changes files that the old directory shares. The replicas replay it later.
 import type { RunningOperation } from '../../../client/record/operation.ts';
 import { deadlineIn, pause } from '../../../system/deadline.ts';
 import type { ClusterStop } from '../../host/cluster-stop.ts';
 import { BULK_MS } from '../../copies/instance.ts';
 import type { PgUpgrade } from '../data/pg-upgrade.ts';
-import { type Connect, IndexRebuild, REBUILD_STEP } from '../indexes/rebuild.ts';
+import { type Connect, IndexRebuild, REBUILD_STEP, type RebuildResult } from '../indexes/rebuild.ts';
 
 /** The other members end a request that has not changed for a minute. */
 const RENEW_MS = 10_000;
 
-export async function reindexFirst(
+export function reindexFirst(
   { next, workshop, newDir, settings }: PgUpgrade,
   systemId: string,
   stop: ClusterStop,
   operation: RunningOperation,
-): Promise<void> {
+): Promise<RebuildResult> {
   const { clock } = next.context;
-  await operation.child(REBUILD_STEP, async (step) => {
+  return operation.child(REBUILD_STEP, async (step) => {
     const end = new AbortController();
     const local = { ...next, signal: AbortSignal.any([step.signal, end.signal]) };
     const renew = async (): Promise<void> => {
@@ -33,11 +33,13 @@ export async function reindexFirst(
         ...settings,
         wal_keep_size: '1000TB',
       });
-      await workshop.withServer(local, newDir, options, async () => {
+      return await workshop.withServer(local, newDir, options, async () => {
         const rebuild = await IndexRebuild.open(local, systemId, connect);
-        await rebuild?.offline(connect, local.signal, operation.progress);
+        if (rebuild === undefined) throw new Error('etcd has no record of what the new version changes');
+        const result = await rebuild.offline(connect, local.signal, operation.progress);
         // The shutdown has a short deadline.
         await connect('template1', (query) => query('CHECKPOINT'));
+        return result;
       });
     } finally {
       end.abort();

@@ -18,7 +18,7 @@ import { type Instance, readView } from '../../copies/instance.ts';
 import { ROUTING_API } from '../../routing/api.ts';
 import { keepOldBackups, tryKeepingOldBackups } from '../backups.ts';
 import { needsLinkedReplica, originLimit, transferMs } from '../check/review.ts';
-import { assertPrimary, hasBackups, type Survey } from '../check/survey.ts';
+import { assertPrimary, hasBackups, PAUSE_MS, type Survey } from '../check/survey.ts';
 import { completeNew, parkOld, placesOf, removeNew } from '../data/directories.ts';
 import { type PgUpgrade, pgUpgrade } from '../data/pg-upgrade.ts';
 import { databasesWithLookup, hideLookupAgain, recreateLookups, setLookupHidden } from '../data/pooler-lookup.ts';
@@ -32,7 +32,7 @@ import {
   type Replication,
 } from '../data/replication.ts';
 import { Workshop } from '../data/workshop.ts';
-import { recordChanges } from '../indexes/rebuild.ts';
+import { type RebuildResult, recordChanges, resumedEarly } from '../indexes/rebuild.ts';
 import { type Journal, writeJournal } from '../journal.ts';
 import { CHECKPOINT_MS, holdData, openJournal, type Participant, REPLAY_MS, stopOf } from '../participant.ts';
 import { askMember, callOn } from '../peers.ts';
@@ -54,9 +54,8 @@ interface Prepared {
   readonly upgrade: PgUpgrade;
 }
 
-/** PgBouncer resumes as soon as a primary is running, so this only limits a pause after which none does. */
-const PAUSE_MS = 3_600_000;
 const REPLICA_MS = 60_000;
+const REINDEX_FIRST = 'rebuilding the indexes before the start';
 /** The new system identifier in the primary's journal until the cluster has stopped. */
 const NOT_CREATED = 'unknown';
 
@@ -102,7 +101,7 @@ export class Run {
     } finally {
       this.sender = undefined;
     }
-    const notes = prepared === undefined ? [] : await this.#reindexFirst(prepared);
+    const first = await this.#reindexFirst(prepared);
     this.#phase('starting the new version', `${context.name} to accept writes`);
     await participant.settle().catch((error: unknown) => Promise.reject(this.#interrupted(error)));
     await awaitPrimary(next, plan.to);
@@ -111,7 +110,8 @@ export class Run {
     const outcome = await afterStart(next, operation, this.#named('link'));
     return {
       ...outcome,
-      notes: [...notes, ...outcome.notes, ...aloneNotes(next)],
+      notes: [...first.notes, ...outcome.notes, ...aloneNotes(next)],
+      failed_steps: [...(first.isComplete ? [] : [REINDEX_FIRST]), ...(outcome.failed_steps ?? [])],
       members: [...this.#members.values()],
       stopped_ms: stoppedMs,
       pg_upgrade_ms: this.#pgUpgradeMs,
@@ -195,20 +195,22 @@ export class Run {
   }
 
   /** The upgrade is committed, so the cluster starts even if this fails. */
-  async #reindexFirst({ upgrade, journal }: Prepared): Promise<readonly string[]> {
-    const { request, plan, operation } = this.#parts;
-    if (request.reindex_first !== true || plan.affected?.length === 0) return [];
-    this.#phase('rebuilding the indexes before the start');
-    return reindexFirst(upgrade, journal.to.system_id, this.#stop, operation).then(
-      () => [],
-      (error: unknown) => [`Warning: clients resumed before all indexes were rebuilt: ${reasonOf(error)}`],
+  async #reindexFirst(prepared: Prepared | undefined): Promise<RebuildResult> {
+    const { plan, operation } = this.#parts;
+    if (prepared === undefined || plan.reindex_ms === undefined) return { notes: [], isComplete: true };
+    this.#phase(REINDEX_FIRST);
+    return reindexFirst(prepared.upgrade, prepared.journal.to.system_id, this.#stop, operation).catch(
+      (error: unknown) => ({ notes: resumedEarly([reasonOf(error)]), isComplete: false }),
     );
   }
 
   async #stopCluster(): Promise<{ checkpoint: Checkpoint; replication: Replication }> {
     const { old, operation, plan } = this.#parts;
     this.#phase('stopping the cluster');
-    const estimateMs = plan.expected_wait_ms === null ? undefined : 2 * plan.expected_wait_ms + REPLICA_MS;
+    const estimateMs =
+      plan.expected_wait_ms === null
+        ? holdFor('cluster stop').limit_ms + 2 * (plan.reindex_ms ?? 0)
+        : 2 * plan.expected_wait_ms + REPLICA_MS;
     await operation.confirm({ hold: holdFor('cluster stop', { estimateMs }) });
     assertPrimary(old);
     this.#heldAtMs = old.context.clock.bootMs();

@@ -1,0 +1,37 @@
+// The step that upgrades PostgreSQL. The checks need the new version's packages, so they cannot be part of setup's own plan.
+import { UPGRADE_ERRORS } from '../../errors/features/upgrade.ts';
+import { Refusal } from '../../system/refusal.ts';
+import { kornakctl } from '../observe/live-cluster.ts';
+import type { Step } from '../plan/step.ts';
+import type { StepRunner } from './step-runner.ts';
+
+const UPGRADE_MS = 48 * 3_600_000;
+
+export async function majorUpgrade(runner: StepRunner, { to, flags }: Step & { kind: 'majorUpgrade' }): Promise<void> {
+  const { spec, show, confirm } = runner.context;
+  const args = [
+    '--to',
+    String(to),
+    ...flags,
+    ...(spec.postgres.allowsUnknownVersion ? ['--allow-unknown-version'] : []),
+  ];
+  const plan = (await upgrade(runner, [...args, '--rehearse']))
+    .split('\n')
+    .filter((line) => !line.startsWith('Dry run'));
+  show?.(plan.join('\n'));
+  if ((await confirm?.(`Stop cluster ${spec.name}, and upgrade it?`)) === false)
+    throw new Refusal(UPGRADE_ERRORS.declinedInSetup({ version: to }));
+  // The command prints its plan again before the result.
+  const lines = (await upgrade(runner, [...args, '--force'])).split('\n');
+  const result = lines.findIndex((line) => line.startsWith(`Cluster ${spec.name} runs`));
+  show?.(lines.slice(Math.max(result, 0)).join('\n'));
+}
+
+/** A refusal lists every problem, and success what is left to do, so neither is shortened. */
+async function upgrade(runner: StepRunner, args: readonly string[]): Promise<string> {
+  const { isOk, stdout, why } = await runner.try(
+    `{ errors=$(${kornakctl('upgrade', ...args)} 2>&1 >&3) || { echo "$errors"; exit 1; }; } 3>&1`,
+    UPGRADE_MS,
+  );
+  return isOk ? stdout.trim() : runner.fail(stdout.trim() || why);
+}
