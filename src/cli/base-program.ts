@@ -14,7 +14,7 @@ export function programWith(commands: readonly CommandDefinition[], parts: Progr
     .addOption(new Option('-d, --dcs-url <url>', 'etcd address: etcd3://HOST:PORT/NAMESPACE').env('DCS_URL'))
     .addOption(new Option('--dcs <url>').hideHelp())
     .option('-k, --insecure', 'do not verify the TLS certificate of the REST API')
-    .option('--strict-exit', 'exit with code 1 when the REST API refuses a request')
+    .option('--strict-exit', 'make patronictl exit with code 1 after a refusal, as kornakctl does')
     .option('--version', 'print the version')
     .on('option:version', () => {
       parts.terminal.out(`${name} version ${parts.ownVersion()}`);

@@ -37,8 +37,7 @@ function addAlias(command: Command, option: Option, onValue: (value: string) => 
 /** A command without a JSON document of its own prints a report of its outcome. */
 function addOutputOptions(command: Command, report: () => void): void {
   const hasDocument = optionOf(command, '--json') !== undefined;
-  if (!hasDocument)
-    command.option('--json', 'print the outcome as a JSON object; implies --strict-exit').on('option:json', report);
+  if (!hasDocument) command.option('--json', 'print the outcome as a JSON object').on('option:json', report);
   if (optionOf(command, '--format')) return;
   // Beside --force, -f would be taken for that.
   const short = optionOf(command, '-f') || optionOf(command, '--force') ? '' : '-f, ';

@@ -24,8 +24,8 @@ export type Forwarder = (program: Command, terminal: Terminal) => Forward;
 class Forwarded extends CommanderError {}
 
 /**
- * Runs kornakctl. Exit codes: 0 for success (also if the REST API refused), 1 for an error or an unanswered prompt, 2
- * for wrong usage.
+ * Runs kornakctl. Exit codes: 0 if the command did what was asked, 1 if it did not, 2 for wrong usage. Under the name patronictl, it
+ * exits with 0 wherever Patroni's program does.
  */
 export async function runCtl(
   argv: readonly string[],
@@ -51,7 +51,9 @@ export async function runCtl(
       exitCode = code;
     },
   };
-  const program = programOf(parts, basename(process.argv[1] ?? '') === 'patronictl' ? 'patronictl' : 'kornakctl');
+  const isPatronictl = basename(process.argv[1] ?? '') === 'patronictl';
+  const program = programOf(parts, isPatronictl ? 'patronictl' : 'kornakctl');
+  if (!isPatronictl) program.setOptionValue('strictExit', true);
   program.enablePositionalOptions(hasOwnLetters(argv));
   const forward = forwarder(program, terminal);
   program.hook('preAction', async (_program, command) => {

@@ -1,11 +1,12 @@
 // Selects the members that a command applies to, by role and by name.
 import { type MemberRoleShown, type ShownMember, shownMembers } from '../api/status/cluster-document.ts';
 import type { ClusterView, Member } from '../core/model/cluster.ts';
-import { namedCluster, readExisting } from '../client/read-cluster.ts';
+import { memberNames, namedCluster, readExisting } from '../client/read-cluster.ts';
 import { printedMembers } from './output/print-members.ts';
 import { Refusal } from '../system/refusal.ts';
 import type { readOrWarn, Session } from './session.ts';
 import { CTL_ERRORS } from '../errors/ctl.ts';
+import { formatProblem } from '../errors/problem.ts';
 
 export const MEMBER_ROLES = ['leader', 'primary', 'standby-leader', 'replica', 'standby', 'any'] as const;
 export type MemberRole = (typeof MEMBER_ROLES)[number];
@@ -17,11 +18,26 @@ export interface MemberSelection {
   readonly role: MemberRole;
 }
 
-/** Prints the member table and returns the named members that have the role. Throws Refusal if there are none. */
+/** Prints an error for each name that is mistyped, or whose agent is down. Returns whether there is one. patronictl ignores them. */
+export function reportUnknownMembers(
+  { cluster, members }: Pick<MemberSelection, 'cluster' | 'members'>,
+  view: ClusterView,
+  { isStrict, terminal }: Session,
+): boolean {
+  const unknown = isStrict ? members.filter((name) => !view.members.some((member) => member.name === name)) : [];
+  const names = memberNames(view.members) || 'none';
+  for (const name of unknown) terminal.talk(formatProblem(CTL_ERRORS.noSuchMember({ cluster, name, names })));
+  return unknown.length > 0;
+}
+
+/**
+ * Prints the member table and returns the named members that have the role. Throws Refusal if there are none. With `lacksMember`,
+ * the command goes on with the others, and then fails.
+ */
 export async function chosenMembers(
   { cluster, members, role }: MemberSelection,
   session: Session,
-): Promise<{ readonly view: ClusterView; readonly chosen: readonly Member[] }> {
+): Promise<{ readonly view: ClusterView; readonly chosen: readonly Member[]; readonly lacksMember: boolean }> {
   const { view } = await readExisting(cluster, session);
   session.terminal.table(printedMembers({ cluster, view, format: 'pretty' }));
   if (view.members.length === 0) throw new Refusal(CTL_ERRORS.noMembers({ cluster }));
@@ -33,7 +49,7 @@ export async function chosenMembers(
       members.length === 0 ? CTL_ERRORS.noMemberWithRole({ cluster, role }) : CTL_ERRORS.noMatchingMember({ role }),
     );
   }
-  return { view, chosen };
+  return { view, chosen, lacksMember: reportUnknownMembers({ cluster, members }, view, session) };
 }
 
 export interface SingleMemberSelection {

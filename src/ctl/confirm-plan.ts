@@ -25,7 +25,7 @@ interface Plan {
   readonly details?: string;
   /** False for a plan that is carried out without a question. */
   readonly needsAnswer?: boolean;
-  /** The command's error if the operator declines. Undefined for a command that was released with exit code 0 for that. */
+  /** The command's error if the operator declines. Undefined for a command that chooses its exit code itself. */
   readonly declined: Problem | undefined;
 }
 

@@ -6,18 +6,26 @@ import type { Terminal } from './terminal/terminal.ts';
 /** The dependencies of every command. */
 export interface Session extends Client {
   readonly terminal: Terminal;
-  /** Exit with 1 instead of 0 if the REST API refuses a request. */
+  /** False only for patronictl, which exits with 0 after a refusal, as Patroni's does. */
   readonly isStrict: boolean;
   /** Whether a member has refused a request for lack of the default login. */
   readonly lacksLogin?: () => boolean;
 }
 
-/** The exit code of a command whose request the REST API refused. Patroni has no default login, so no script expects 0 without it. */
+/**
+ * The exit code of a command that did not do what was asked, where Patroni exits with 0. Patroni has no default login, so no script
+ * expects 0 without it.
+ */
 export function refusedExit({ isStrict, lacksLogin }: Session): number {
   return isStrict || lacksLogin?.() === true ? 1 : 0;
 }
 
-/** For commands that exit with 0 on an unknown cluster, as patronictl does: prints the error and returns the empty cluster. */
+/** The exit code of a command that has shown a cluster, which may not exist. */
+export function exitAfterReading({ isAbsent }: { readonly isAbsent?: boolean | undefined }, session: Session): number {
+  return isAbsent === true ? refusedExit(session) : 0;
+}
+
+/** For commands that go on with an unknown cluster, as patronictl does: prints the error and returns the empty cluster. */
 export async function readOrWarn(cluster: string, session: Session): Promise<ClusterReading> {
   const reading = await session.dcs.read(cluster);
   if (reading.isAbsent === true) session.terminal.talk(formatProblem(await noSuchCluster(cluster, session)));

@@ -12,8 +12,8 @@ const NODE_CTL = `#!/bin/bash
 cd "$HOST_DIR"
 echo "$*" >>starts
 [ "$1" != --version ] || exec cat version
-[ "$3" != history ] || exec test ! -e isolated
-shift 2
+[ "$3" != history ] || { [ ! -e isolated ] && echo table && [ ! -e empty ]; exit; }
+shift 3
 source ../command`;
 let dir = '';
 
@@ -88,6 +88,18 @@ test('for a command that only reads, kornakctl starts only on the first node, if
   expect(await run('ctl list')).toEqual({ code: 0, stdout: 'pg1\n', stderr: '' });
   expect(read('pg1/starts')).toMatch(/^.* history\n.* list\n$/);
   expect([...readdirSync(join(dir, 'pg2')), ...readdirSync(join(dir, 'pg3'))]).not.toContain('starts');
+});
+
+test('a node whose etcd has lost the cluster is preferred to one that cannot read etcd', async () => {
+  write('pg1/isolated');
+  write('pg2/empty');
+  write('pg3/isolated');
+  expect(await run('ctl pause')).toMatchObject({ code: 0, stdout: 'pg2\n' });
+});
+
+test('a node with an older release is told to exit with 1 after a refusal', async () => {
+  await run('ctl pause');
+  expect(read('pg1/starts')).toContain('--strict-exit pause');
 });
 
 test('a command that only reads finds the one node that can read etcd', async () => {

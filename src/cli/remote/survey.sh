@@ -12,6 +12,8 @@ packaged_version() {
     [[ $(cat "${program%/*}/../package.json") =~ \"version\":\ \"([^\"]+) ]] &&
     printf 'version %s' "${BASH_REMATCH[1]}"
 }
+# Only an answer from etcd prints the table. If the cluster has no keys, as after a disaster, the exit code is 1 nevertheless.
+reads_etcd() { table=$(timeout 2 kornakctl -c "$1" history) || [ -n "$table" ]; }
 # If etcd did not answer, kornakctl must show that it runs at all.
 version() { { [ -n "$etcd" ] && packaged_version; } || kornakctl --version; }
 
@@ -19,7 +21,7 @@ field cat "$1"
 field cat "$2"
 [ -e "$3" ] || exit 0
 etcd=unasked
-[ "$4" = brief ] || etcd=$(succeeds timeout 2 kornakctl -c "$3" history) || :
+[ "$4" = brief ] || etcd=$(succeeds reads_etcd "$3") || :
 field version
 field printf %s "$etcd"
 field succeeds timeout 2 systemctl is-active kornak

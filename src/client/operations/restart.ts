@@ -1,6 +1,7 @@
 // Restarts PostgreSQL on single members, or reloads their configuration. Each member does the work and answers when it is done.
 import type { ApiReply } from '../../api/client.ts';
 import type { Member } from '../../core/model/cluster.ts';
+import { serverVersionFrom } from '../../core/settings/server-version.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import { callMember, errorOf, type MemberOutcome, statusOf } from '../call-member.ts';
 import type { Client } from '../client.ts';
@@ -33,6 +34,7 @@ const PROBE_MS = 5_000;
 /** These answers are Patroni's, and have no codes of their own. */
 const FAILED = 'restart failed';
 const STILL_STARTING = 'postgres is still starting';
+const UNMET = 'restart conditions are not satisfied';
 const DOWN_STATES: readonly (string | undefined)[] = ['stopped', 'crashed', 'start failed', 'restart failed'];
 const RESTART_STATUSES: Readonly<Record<number, RestartOutcome['kind']>> = {
   200: 'restarted',
@@ -77,6 +79,23 @@ export async function isLeftDown(member: Member, reply: ApiReply, client: Client
   if (says(reply, STILL_STARTING)) return state !== 'starting';
   if (!mayStillRestart(reply)) return false;
   return (await probeMember(member, client, { budgetMs: PROBE_MS })).status?.state !== 'running';
+}
+
+/**
+ * Whether a member has declined a conditional restart because there is nothing to do. It gives the same answer if PostgreSQL is down,
+ * so its status decides.
+ */
+export async function isNeedless(
+  member: Member,
+  { belowVersion, isPending }: RestartRequest,
+  reply: ApiReply,
+  client: Client,
+): Promise<boolean> {
+  if (!says(reply, UNMET)) return false;
+  const { status } = await probeMember(member, client, { budgetMs: PROBE_MS });
+  if (status?.state !== 'running') return false;
+  const isNewEnough = (status.serverVersion ?? 0) >= (serverVersionFrom(belowVersion ?? '') ?? Infinity);
+  return isNewEnough || (isPending === true && !status.pendingRestart);
 }
 
 function says(reply: ApiReply, text: string): boolean {

@@ -195,6 +195,11 @@ export const OPERATIONS_ERRORS = {
     message: 'reinitialization of {names} did not complete within {seconds} seconds',
     hint: 'the copy continues; follow it with "kornakctl list", and raise --timeout next time',
   }),
+  reinitOfLeader: defineError({
+    code: 'KN2289',
+    message: 'cannot reinitialize {name}, because it is the leader',
+    hint: 'move the primary with "kornakctl switchover" first',
+  }),
   reinitLastGoodCopy: defineError({
     code: 'KN2290',
     message: 'the primary {leader} has damaged pages, and the only good copy may be on {names}',

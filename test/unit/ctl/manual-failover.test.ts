@@ -58,6 +58,13 @@ test('a switchover prompts in order, sends one request and shows the cluster bef
   expect(open.written).toEqual([]);
 });
 
+test.each([true, false])('another new leader than the candidate is a failure, if strict: %s', async (isStrict) => {
+  const clusters = { batman: { ...BATMAN, 'members/postgresql2': BATMAN['members/postgresql1'] ?? '' } };
+  const open = session({ clusters, isStrict });
+  expect(await manualFailover('switchover', { ...FORCED, candidate: 'postgresql2' }, open)).toBe(Number(isStrict));
+  expect(open.terminal.text).toContain('Switched over to "postgresql1" instead of "postgresql2"');
+});
+
 test('--force skips all prompts', async () => {
   const open = session();
   expect(await manualFailover('switchover', FORCED, open)).toBe(0);

@@ -7,7 +7,7 @@ import type { Member } from '../../../core/model/cluster.ts';
 import { namedCluster, readExisting, memberNames } from '../../../client/read-cluster.ts';
 import { optionalCell, printedRows } from '../../output/print-rows.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type Session, readOrWarn } from '../../session.ts';
+import { exitAfterReading, refusedExit, type Session, readOrWarn } from '../../session.ts';
 import { failedRequest, errorOf } from '../../../client/call-member.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { codeLines } from '../../output/code-lines.ts';
@@ -37,14 +37,14 @@ export async function divergence(
 ): Promise<number> {
   const cluster = namedCluster(options.cluster, session);
   const read = action === 'list' && options.member === undefined ? readOrWarn : readExisting;
-  const { view } = await read(cluster, session);
+  const { view, isAbsent } = await read(cluster, session);
   const named =
     options.member === undefined ? view.members : view.members.filter(({ name }) => name === options.member);
   if (options.member !== undefined && named.length === 0)
     throw new Refusal(
       CTL_ERRORS.noSuchMember({ cluster, name: options.member, names: memberNames(view.members) || 'none' }),
     );
-  if (action === 'list') return listAll(named, options, session);
+  if (action === 'list') return (await listAll(named, options, session)) || exitAfterReading({ isAbsent }, session);
   const [member, id] = await chosen(named, options, session);
   return action === 'show' ? show(member, id, options, session) : discard(member, id, options, session);
 }
@@ -170,7 +170,7 @@ async function discard(member: Member, id: string, options: DivergenceOptions, s
   const { terminal } = session;
   const what = await whatIsDeleted(member, id, session);
   const plan = { action: `delete ${what}`, question: `Permanently delete ${what}?`, declined: undefined };
-  if (!(await confirmPlan(plan, options, terminal))) return 0;
+  if (!(await confirmPlan(plan, options, terminal))) return options.dryRun === true ? 0 : refusedExit(session);
   if (options.force === true) terminal.talk(`Deleting ${what}`);
   const call = { id, budgetMs: DISCARD_MS };
   const { reply } = await callAgent(session, urlOf(member), 'DELETE /kornak/divergence/:id', call);

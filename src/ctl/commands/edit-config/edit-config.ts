@@ -13,7 +13,7 @@ import { mergePatch } from '../../../core/settings/merge-patch.ts';
 import type { SettingMap } from '../../../core/settings/read-settings.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { warningText } from '../../output/code-lines.ts';
-import type { Session } from '../../session.ts';
+import { refusedExit, type Session } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
 import type { EditConfigOptions } from './command.ts';
 import { confirmPlan } from '../../confirm-plan.ts';
@@ -30,7 +30,7 @@ export async function editConfig(options: EditConfigOptions, session: Session): 
   }
   if (!options.quiet) await terminal.page(plan.diff.join('\n') || 'Only secret values differ');
   await review(plan, options, session);
-  if (!(await isToBeWritten(options, terminal))) return 0;
+  if (!(await isToBeWritten(options, terminal))) return options.dryRun ? 0 : refusedExit(session);
   await runConfigChange(plan, session);
   terminal.out('Configuration changed');
   return 0;

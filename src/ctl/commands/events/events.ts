@@ -5,7 +5,7 @@ import { eventFields, factsOf } from '../../../client/event-text.ts';
 import { localSeconds } from '../../output/local-time.ts';
 import { namedCluster, tryRead } from '../../../client/read-cluster.ts';
 import type { ClusterReading } from '../../../client/client.ts';
-import { type Session, readOrWarn } from '../../session.ts';
+import { exitAfterReading, type Session, readOrWarn } from '../../session.ts';
 import { codeLines } from '../../output/code-lines.ts';
 import type { EventsOptions } from './command.ts';
 
@@ -19,7 +19,8 @@ export async function events(options: EventsOptions, session: Session): Promise<
   const shown = wanted(reading, options);
   for (const event of shown.slice(Math.max(0, shown.length - options.limit))) terminal.out(lineOf(event, options));
   if (shown.length === 0 && reading.isAbsent !== true) terminal.talk(`No matching events are recorded for ${cluster}`);
-  if (options.follow === true) await follow(cluster, shown, options, session);
+  if (options.follow !== true) return exitAfterReading(reading, session);
+  await follow(cluster, shown, options, session);
   return 0;
 }
 

@@ -10,7 +10,7 @@ import { sizeText } from '../../../core/model/units.ts';
 import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { namedCluster } from '../../../client/read-cluster.ts';
 import { prettyTable } from '../../output/pretty-table.ts';
-import { type Session, readOrWarn } from '../../session.ts';
+import { exitAfterReading, type Session, readOrWarn } from '../../session.ts';
 import { whyLastResort } from '../../../core/model/fitness.ts';
 
 const BUDGET_MS = 2_000;
@@ -21,14 +21,14 @@ export async function explainCandidates(
 ): Promise<number> {
   const cluster = namedCluster(options.cluster, session);
   const { view, isAbsent } = await readOrWarn(cluster, session);
-  if (isAbsent === true && !options.isJson) return 0;
+  if (isAbsent === true && !options.isJson) return exitAfterReading({ isAbsent }, session);
   const peers = new Map(await Promise.all(view.members.map((member) => ask(member, session))));
   const { maximumLagOnFailoverBytes: maximumLagBytes, checkTimeline } =
     view.config.value ?? decodeDynamicConfig({}).config;
   const others = { ...view, members: view.members.filter(({ name }) => name !== view.leader?.name) };
   const all = contenders({ view: others, peers, maximumLagBytes, checkTimeline });
   session.terminal.out(options.isJson ? spacedJson(document(cluster, view, all)) : tableOf(cluster, view, all));
-  return 0;
+  return exitAfterReading({ isAbsent }, session);
 }
 
 async function ask({ name, data }: Member, { callApi }: Session): Promise<readonly [string, Seen<PeerStatus>]> {

@@ -16,7 +16,7 @@ import { chainFields, chainLines } from './chain-lines.ts';
 import { eventFields, factsOf } from '../../../client/event-text.ts';
 import { noPrimaryLines } from '../../output/no-primary-lines.ts';
 import { namedCluster } from '../../../client/read-cluster.ts';
-import { type Session, readOrWarn } from '../../session.ts';
+import { exitAfterReading, type Session, readOrWarn } from '../../session.ts';
 import { storedEventsOf } from '../../../api/status/stored-event.ts';
 import { leaderLeaseMs } from '../../../core/settings/leader-lease.ts';
 import { codeLines } from '../../output/code-lines.ts';
@@ -35,7 +35,7 @@ const BUDGET_MS = 3_000;
 export async function explain(options: ExplainOptions, session: Session): Promise<number> {
   const cluster = namedCluster(options.cluster, session);
   const { view, events: stored, isAbsent } = await readOrWarn(cluster, session);
-  if (isAbsent === true && !options.isJson) return 0;
+  if (isAbsent === true && !options.isJson) return exitAfterReading({ isAbsent }, session);
   const own = await Promise.all(view.members.map((member) => askMember(member, session)));
   const recorded = storedEventsOf([stored(), ...own.map(({ events = [] }) => events)]);
   const change = lastRoleChange(recorded, view.term.value?.name);
@@ -43,7 +43,7 @@ export async function explain(options: ExplainOptions, session: Session): Promis
   const findings = { cluster, view, own, change, chain, paused: pausedLeader(recorded, view) };
   const lines = options.isJson ? [spacedJson(documentOf(findings))] : linesOf(findings, options);
   for (const line of lines) session.terminal.out(line);
-  return 0;
+  return exitAfterReading({ isAbsent }, session);
 }
 
 interface Findings {

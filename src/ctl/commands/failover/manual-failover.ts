@@ -62,11 +62,13 @@ export async function manualFailover(
   if (!(await confirm(plan, options, terminal))) return 0;
   const print = (text: string): void => terminal.out(`${localStamp(terminal.now())} ${text}`);
   const onFallback = (): void => print(`Could not ${action} using Patroni api, falling back to DCS`);
+  let isAsAsked: boolean;
   try {
     const outcome = await runFromTerminal(terminal, (run) =>
       runLeaderChange(plan, session, { ...run, ...preparationIn(terminal), prepares: options.prepare, onFallback }),
     );
     print(outcomeText(plan, outcome));
+    isAsAsked = missedTarget(plan, outcome) === undefined;
     for (const warning of warningsAfter(plan, outcome)) terminal.talk(warningText(warning));
   } catch (error) {
     if (error instanceof LeaderNotChanged) return reportFailure(plan, error, session);
@@ -75,7 +77,7 @@ export async function manualFailover(
   const after = await tryRead(cluster, session);
   if ('why' in after) terminal.talk(`Warning: the new state of the cluster is unknown: ${after.why}`);
   else terminal.table(printedMembers({ cluster, view: after.view, format: 'pretty' }));
-  return 0;
+  return isAsAsked ? 0 : refusedExit(session);
 }
 
 /** Another switchover can be cancelled for as long as it only prepares. It may be someone else's, so the operator decides. */
@@ -160,17 +162,23 @@ async function confirm(
   return true;
 }
 
-function outcomeText(
-  { action, view, request: { candidate, site } }: LeaderChangePlan,
+/** What was asked for, if another member was promoted. */
+function missedTarget(
+  { view, request: { candidate, site } }: LeaderChangePlan,
   outcome: LeaderChangeOutcome,
-): string {
+): string | undefined {
+  if (outcome.kind === 'scheduled') return undefined;
+  if (site !== undefined && siteOf(view.members, outcome.leader) !== site) return `a member of site ${site}`;
+  return candidate === undefined || candidate === outcome.leader ? undefined : `"${candidate}"`;
+}
+
+function outcomeText(plan: LeaderChangePlan, outcome: LeaderChangeOutcome): string {
   if (outcome.kind === 'scheduled') return 'Switchover scheduled';
-  const { done } = WORDS[action];
-  if (site !== undefined && siteOf(view.members, outcome.leader) !== site)
-    return `${done} to "${outcome.leader}" instead of a member of site ${site}`;
-  return candidate === undefined || candidate === outcome.leader
+  const { done } = WORDS[plan.action];
+  const missed = missedTarget(plan, outcome);
+  return missed === undefined
     ? `Successfully ${done.toLowerCase()} to "${outcome.leader}"`
-    : `${done} to "${outcome.leader}" instead of "${candidate}"`;
+    : `${done} to "${outcome.leader}" instead of ${missed}`;
 }
 
 /** A request that the REST API did not accept gets patronictl's line and exit code. A later failure is an ordinary error. */

@@ -11,7 +11,7 @@ const BUDGET_MS = 15_000;
 
 /** Cancels scheduled restarts. */
 export async function flushRestart(options: MemberSelection & PlanFlags, session: Session): Promise<number> {
-  const { chosen } = await chosenMembers(options, session);
+  const { chosen, lacksMember } = await chosenMembers(options, session);
   const { terminal } = session;
   const names = memberNames(chosen.filter(({ data }) => data.scheduledRestart !== undefined));
   const plan = {
@@ -19,8 +19,8 @@ export async function flushRestart(options: MemberSelection & PlanFlags, session
     question: `Are you sure you want to flush members ${memberNames(chosen)}?`,
     declined: CTL_ERRORS.declined({ action: 'flush' }),
   };
-  if (!(await confirmPlan(plan, options, terminal))) return 0;
-  let hasFailed = false;
+  if (!(await confirmPlan(plan, options, terminal))) return Number(lacksMember);
+  let hasFailed = lacksMember;
   for (const member of chosen) {
     if (member.data.scheduledRestart === undefined) terminal.out(`No scheduled restart for member ${member.name}`);
     else hasFailed = !(await flushOne(member, session)) || hasFailed;

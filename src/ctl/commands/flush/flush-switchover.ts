@@ -2,18 +2,18 @@ import { leaderFirst } from '../../../client/read-cluster.ts';
 import { callMember } from '../../../client/call-member.ts';
 import { localStamp } from '../../output/local-time.ts';
 import { endDryRun } from '../../confirm-plan.ts';
-import { refusedExit, type Session, readOrWarn } from '../../session.ts';
+import { exitAfterReading, refusedExit, type Session, readOrWarn } from '../../session.ts';
 import { printFailure } from '../../output/print-failure.ts';
 
 const BUDGET_MS = 15_000;
 
 /** Cancels a scheduled switchover through the leader, then any other member, and finally directly in etcd. */
 export async function flushSwitchover(cluster: string, session: Session, isDryRun = false): Promise<number> {
-  const { view } = await readOrWarn(cluster, session);
+  const { view, isAbsent } = await readOrWarn(cluster, session);
   const { terminal } = session;
   if (view.failover.value?.scheduledAt === undefined) {
     terminal.out('No pending scheduled switchover');
-    return 0;
+    return exitAfterReading({ isAbsent }, session);
   }
   if (isDryRun) return endDryRun(terminal, 'cancel the scheduled switchover');
   for (const member of leaderFirst(view)) {

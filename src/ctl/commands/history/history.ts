@@ -1,7 +1,7 @@
 import { namedCluster } from '../../../client/read-cluster.ts';
 import type { Format } from '../../output/format.ts';
 import { cell, printedRows } from '../../output/print-rows.ts';
-import { type Session, readOrWarn } from '../../session.ts';
+import { exitAfterReading, type Session, readOrWarn } from '../../session.ts';
 
 export interface HistoryOptions {
   readonly cluster: string | undefined;
@@ -10,8 +10,8 @@ export interface HistoryOptions {
 
 /** Shows each timeline switch with its reason and the new leader. */
 export async function history({ cluster, format }: HistoryOptions, session: Session): Promise<number> {
-  const { view } = await readOrWarn(namedCluster(cluster, session), session);
-  const rows = (view.history.value ?? []).map(({ timeline, lsn, reason, at, newLeader }) => [
+  const reading = await readOrWarn(namedCluster(cluster, session), session);
+  const rows = (reading.view.history.value ?? []).map(({ timeline, lsn, reason, at, newLeader }) => [
     cell(timeline),
     { ...cell(lsn.toString()), data: lsn },
     cell(reason),
@@ -26,5 +26,5 @@ export async function history({ cluster, format }: HistoryOptions, session: Sess
     { title: 'New Leader' },
   ];
   session.terminal.out(printedRows(format, { columns, rows }));
-  return 0;
+  return exitAfterReading(reading, session);
 }

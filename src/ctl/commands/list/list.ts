@@ -1,8 +1,9 @@
+import type { ClusterReading } from '../../../client/client.ts';
 import { localSeconds } from '../../output/local-time.ts';
 import { noPrimaryLines } from '../../output/no-primary-lines.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import type { Format } from '../../output/format.ts';
-import type { Session } from '../../session.ts';
+import { refusedExit, type Session } from '../../session.ts';
 import { watched } from '../../terminal/watched.ts';
 import { causeLines } from './causes.ts';
 import { formatProblem } from '../../../errors/problem.ts';
@@ -24,20 +25,27 @@ export interface ListOptions {
 export async function list(options: ListOptions, session: Session): Promise<number> {
   const { terminal } = session;
   const clusters = namedClusters(options.clusters, session);
-  if (clusters.length === 0) return 0;
+  if (clusters.length === 0) return refusedExit(session);
+  let lacksCluster = false;
   await watched(options.everyMs, terminal, async () => {
-    const texts = await Promise.all(clusters.map((cluster) => shown(cluster, options, session)));
+    const texts = await Promise.all(
+      clusters.map(async (cluster) => {
+        const reading = await session.dcs.read(cluster);
+        lacksCluster ||= reading.isAbsent === true;
+        return shown(cluster, reading, options, session);
+      }),
+    );
     return texts.flatMap((text) => (options.withTimestamp ? [localSeconds(terminal.now()), text] : [text]));
   });
-  return 0;
+  return lacksCluster && !options.everyMs ? refusedExit(session) : 0;
 }
 
 async function shown(
   cluster: string,
+  reading: ClusterReading,
   { format, isExtended, isTree, everyMs = 0 }: ListOptions,
   session: Session,
 ): Promise<string> {
-  const reading = await session.dcs.read(cluster);
   const { view, isAbsent = false } = reading;
   const members = printedMembers({ cluster, view, format, isExtended, isTree });
   const notes = isAbsent

@@ -12,10 +12,11 @@ import {
 } from '../../../client/operations/reinit.ts';
 import { failureDetail } from '../../../client/call-member.ts';
 import { OPERATION_ERRORS } from '../../../errors/operations.ts';
-import type { Problem } from '../../../errors/problem.ts';
+import { formatProblem, type Problem } from '../../../errors/problem.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { warningText } from '../../output/code-lines.ts';
 import { Refusal } from '../../../system/refusal.ts';
+import { reportUnknownMembers } from '../../chosen-members.ts';
 import { confirmPlan, type PlanFlags } from '../../confirm-plan.ts';
 import { PrintedFailure, runRequest } from '../../run-operation.ts';
 import { refusedExit, type Session } from '../../session.ts';
@@ -32,15 +33,16 @@ export async function reinit(options: ReinitOptions, session: Session): Promise<
   const { view } = await readExisting(cluster, session);
   terminal.table(printedMembers({ cluster, view, format: 'pretty' }));
   if (view.members.length === 0) throw new Refusal(CTL_ERRORS.noMembers({ cluster }));
-  if (members.length === 0 && isForced) return 0;
+  if (members.length === 0 && isForced) return withoutNames(session);
   const names = members.length > 0 ? members : [await askForReplica(view, session)];
   const plan = planReinit(view, { names, isForced, fromLeader, removesData });
+  const lacksMember = reportOthers(cluster, plan, view, session);
   for (const warning of plan.warnings) terminal.talk(warningText(warning));
   if (options.dryRun === true) await checkReinit(plan, session);
-  if (!(await confirm(plan, options, session))) return 0;
+  if (!(await confirm(plan, options, session))) return Number(lacksMember);
   await awaitSpare(plan.members, view, session, terminal);
   const detail = `${memberNames(plan.members)}${options.wait ? '' : ' (only the request; the copy is not awaited)'}`;
-  return runRequest(session, { cluster, kind: 'reinitialize', detail }, async (observer) => {
+  const code = await runRequest(session, { cluster, kind: 'reinitialize', detail }, async (observer) => {
     const begun: Member[] = [];
     let refusal: Problem | undefined;
     for (const member of plan.members) {
@@ -51,6 +53,20 @@ export async function reinit(options: ReinitOptions, session: Session): Promise<
     if (options.wait) await follow(begun, timeoutMs, session, observer);
     if (refusal !== undefined) throw new PrintedFailure(refusal, refusedExit(session));
   });
+  return lacksMember ? 1 : code;
+}
+
+/** An unset variable in a script leaves no name, and --force forbids the question. */
+function withoutNames({ isStrict }: Session): number {
+  if (isStrict) throw new Refusal(CTL_ERRORS.noMatchingMember({ role: 'replica' }));
+  return 0;
+}
+
+/** Prints an error for each name that the plan leaves out, and returns whether there is one. patronictl ignores them. */
+function reportOthers(cluster: string, { names }: ReinitPlan, view: ClusterView, session: Session): boolean {
+  const name = session.isStrict ? names.find((each) => each === view.leader?.name) : undefined;
+  if (name !== undefined) session.terminal.talk(formatProblem(CTL_ERRORS.reinitOfLeader({ name })));
+  return reportUnknownMembers({ cluster, members: names }, view, session) || name !== undefined;
 }
 
 function confirm({ members, removesData }: ReinitPlan, flags: PlanFlags, { terminal }: Session): Promise<boolean> {

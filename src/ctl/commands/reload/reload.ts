@@ -13,7 +13,7 @@ import { printFailure } from '../../output/print-failure.ts';
 
 /** Asks members to reload their configuration files. */
 export async function reload(options: MemberSelection & PlanFlags, session: Session): Promise<number> {
-  const { view, chosen } = await chosenMembers(options, session);
+  const { view, chosen, lacksMember } = await chosenMembers(options, session);
   for (const found of await unreadPatroniFiles([AGENT_FILE]))
     session.terminal.talk(`Warning: on this machine, ${formatFinding(found)}`);
   const question = `Are you sure you want to reload members ${memberNames(chosen)}?`;
@@ -22,8 +22,8 @@ export async function reload(options: MemberSelection & PlanFlags, session: Sess
     question,
     declined: CTL_ERRORS.declined({ action: 'reload' }),
   };
-  if (!(await confirmPlan(plan, options, session.terminal))) return 0;
-  let hasFailed = false;
+  if (!(await confirmPlan(plan, options, session.terminal))) return Number(lacksMember);
+  let hasFailed = lacksMember;
   for (const member of chosen) hasFailed = !(await reloadOne(member, view, session)) || hasFailed;
   return hasFailed ? refusedExit(session) : 0;
 }

@@ -4,6 +4,7 @@ import { awaitSpare } from '../../../client/operations/await-spare.ts';
 import { prepareStop } from '../../../client/operations/preparation.ts';
 import {
   isLeftDown,
+  isNeedless,
   planRestart,
   restartMember,
   type RestartOutcome,
@@ -41,7 +42,7 @@ export async function restart(options: RestartOptions, session: Session): Promis
     question: questionText(planned),
     declined: CTL_ERRORS.declined({ action: 'restart' }),
   };
-  if (!(await confirmPlan(plan, options, session.terminal))) return 0;
+  if (!(await confirmPlan(plan, options, session.terminal))) return Number(selection.lacksMember);
   const version = options.pgVersion ?? (force ? '' : await askVersion(session));
   const code = await restartAll(
     { ...planned, belowVersion: version === '' ? undefined : version },
@@ -49,7 +50,7 @@ export async function restart(options: RestartOptions, session: Session): Promis
     options,
     session,
   );
-  return hasUndecided ? refusedExit(session) : code;
+  return hasUndecided || selection.lacksMember ? refusedExit(session) : code;
 }
 
 /** A member shows a pending restart only when it has tested the change. Prints the members for which that is still unknown. */
@@ -81,7 +82,7 @@ async function restartAll(
   for (const [index, member] of plan.members.entries()) {
     if (member.name === prepared) await prepareLeader(options.cluster, view, plan.members.slice(0, index), session);
     const outcome = await restartOne(member, plan, view, session);
-    if (outcome !== undefined && isDone(outcome)) continue;
+    if (outcome === 'needless' || (outcome !== undefined && isDone(outcome))) continue;
     hasFailed = true;
     const skipped = plan.members.slice(index + 1);
     if (skipped.length > 0 && (await endsCommand(member, outcome, plan, session))) {
@@ -167,10 +168,14 @@ async function restartOne(
   plan: RestartPlan,
   view: ClusterView,
   session: Session,
-): Promise<RestartOutcome | undefined> {
+): Promise<RestartOutcome | 'needless' | undefined> {
   if (plan.schedule === undefined && !(await hasSpare(member, view, session))) return undefined;
   session.terminal.progress(`restarting ${member.name}`);
   const outcome = await restartMember(member, plan, session);
+  if (session.isStrict && (await isNeedless(member, plan, outcome.reply, session))) {
+    session.terminal.out(`No restart is needed on member ${member.name}`);
+    return 'needless';
+  }
   if (isDone(outcome)) session.terminal.out(outcomeText(member, outcome));
   else printFailure(outcomeText(member, outcome), outcome.reply, session.terminal);
   return outcome;

@@ -5,7 +5,7 @@ import { callAgent } from '../../../client/call-agent.ts';
 import { failedRequest } from '../../../client/call-member.ts';
 import { namedCluster, readExisting, memberNames } from '../../../client/read-cluster.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type Session, readOrWarn } from '../../session.ts';
+import { exitAfterReading, type Session, readOrWarn } from '../../session.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 
 const BUDGET_MS = 15_000;
@@ -13,9 +13,9 @@ const VALUE_WIDTH = 72;
 
 /** Prints the dynamic configuration, or nothing if there is none. */
 export async function showConfig(cluster: string | undefined, session: Session, isJson = false): Promise<number> {
-  const { config } = await readOrWarn(namedCluster(cluster, session), session);
+  const { config, isAbsent } = await readOrWarn(namedCluster(cluster, session), session);
   if (config !== undefined) session.terminal.out((isJson ? spacedJson : yamlBlock)(withoutSecrets(config)));
-  return 0;
+  return exitAfterReading({ isAbsent }, session);
 }
 
 interface EffectiveOptions {

@@ -3,7 +3,8 @@ import { memberStatusFrom } from '../../../client/members/status.ts';
 import { textField } from '../../../core/layout/fields.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { serverVersion } from '../../../core/model/server-version.ts';
-import { type Session, readOrWarn } from '../../session.ts';
+import { reportUnknownMembers } from '../../chosen-members.ts';
+import { refusedExit, type Session, readOrWarn } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
 
 /** Printing kornakctl's own version needs no configuration, so the session is opened on demand. */
@@ -32,7 +33,7 @@ export async function version(
   opening.terminal.out(`${called} version ${own}`);
   if (cluster === undefined) return 0;
   const session = await opening.open();
-  const { view } = await readOrWarn(cluster, session);
+  const { view, isAbsent } = await readOrWarn(cluster, session);
   const asked = view.members.filter(({ name }) => members.length === 0 || members.includes(name));
   const versions = await Promise.all(
     asked.map(async (member) => {
@@ -41,17 +42,20 @@ export async function version(
         versionsOf(member, session),
         called === 'patronictl' ? undefined : kornakVersionOf(member, session),
       ]);
-      return `${member.name}: ${common}${kornak === undefined ? '' : ` Kornak ${kornak}`}`;
+      const text = typeof common === 'string' ? common : `failed to get version: ${common.why}`;
+      const line = `${member.name}: ${text}${kornak === undefined ? '' : ` Kornak ${kornak}`}`;
+      return { line, isKnown: typeof common === 'string' };
     }),
   );
-  for (const line of ['', ...versions]) opening.terminal.out(line);
-  return 0;
+  for (const line of ['', ...versions.map((each) => each.line)]) opening.terminal.out(line);
+  const lacksMember = reportUnknownMembers({ cluster, members }, view, session);
+  return isAbsent === true || lacksMember || versions.some(({ isKnown }) => !isKnown) ? refusedExit(session) : 0;
 }
 
-async function versionsOf({ data }: Member, { callApi }: Session): Promise<string> {
-  if (data.apiUrl === undefined) return 'failed to get version: the member has not published an api_url';
+async function versionsOf({ data }: Member, { callApi }: Session): Promise<string | { readonly why: string }> {
+  if (data.apiUrl === undefined) return { why: 'the member has not published an api_url' };
   const reply = await callApi({ method: 'GET', url: data.apiUrl, budgetMs: BUDGET_MS });
-  if (reply.kind !== 'answered') return `failed to get version: ${reply.why}`;
+  if (reply.kind !== 'answered') return reply;
   const { agentVersion: agent, serverVersion: server } = memberStatusFrom(documentOf(reply)) ?? {};
   return `Patroni ${agent ?? 'unknown'} PostgreSQL ${server === undefined ? 'unknown' : serverVersion(server)}`;
 }
