@@ -83,8 +83,11 @@ describe('an existing cluster', () => {
     expect(plan.notes.join()).not.toContain('bootstrap');
   });
 
-  test('of one node gets one named standby when it grows', () => {
-    expect(modesSetBy(planFor(nodes(3), running(nodes(1), nodes(3))))).toEqual([true]);
+  test.each([
+    [3, 'quorum'],
+    [2, true],
+  ])('of one node gets the mode of a new one when it grows to %i', (count, mode) => {
+    expect(modesSetBy(planFor(nodes(count), running(nodes(1), nodes(count))))).toEqual([mode]);
   });
 
   test('goes to quorum mode and back when the file says so', () => {
@@ -97,7 +100,7 @@ describe('an existing cluster', () => {
   test.each([
     ['quorum', 3, []],
     ['on', 3, []],
-    ['off', 3, [true]],
+    ['off', 3, ['quorum']],
     ['quorum', 4, [true]],
   ])('whose file no longer states %s for %i nodes sets %j', (mode, count, modes) => {
     expect(modesSetBy(planFor(nodes(count), running(nodes(count, stating(mode)), nodes(count))))).toEqual(modes);
