@@ -31,6 +31,7 @@ import { memberStatusFrom } from '../members/status.ts';
 import { memberNames, tryRead } from '../read-cluster.ts';
 import type { OperationRequest } from '../record/operation.ts';
 import { coldSuccessors, collecting, type PreparationOptions, prepareStop } from './preparation.ts';
+import { quorumWarnings } from './quorum-warning.ts';
 import { type RunOptions, runRecorded } from './recorded.ts';
 import { isMigrating } from '../../core/model/migration.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
@@ -130,6 +131,7 @@ export function planLeaderChange(
   // Today's lag says nothing about a scheduled switchover.
   const warnings = scheduledAt === undefined ? successors.flatMap((member) => replayWarning(action, member)) : [];
   warnings.push(...standbyWarnings(view, request, successors), ...fitnessWarnings(view, successors));
+  if (action === 'failover') warnings.push(...successors.flatMap((member) => quorumWarnings(view, member)));
   return { ...change, request, isAsynchronous: isSynchronous && candidate !== undefined && !isVoter, warnings };
 }
 

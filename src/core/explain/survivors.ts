@@ -100,7 +100,11 @@ export function possibleLoss(leader: Candidate, absent: readonly string[], view:
   const last = view.last.value;
   if (role === undefined || leader.position.timeline < (last?.timeline ?? 0)) {
     const published = last === undefined ? '' : ` ${last.name} last published the position ${positionToText(last)}.`;
-    return `${risk} The surviving copy of etcd does not show that a survivor had them all.${published}`;
+    const doubt =
+      role === undefined && containsName(view.sync.value.voters, leader.name)
+        ? `In quorum mode, a commit does not wait for every standby, so ${leader.name} may lack the latest commits.`
+        : 'The surviving copy of etcd does not show that a survivor had them all.';
+    return `${risk} ${doubt}${published}`;
   }
   const confirmed = confirmedPosition(view);
   return [

@@ -99,6 +99,12 @@ describe('the sentence about health and data loss', () => {
     expect((await overviewAfter(change)).verdict).toMatchObject({ level, sentence });
   });
 
+  test('names no successor in quorum mode, because that changes with every commit', async () => {
+    const { verdict } = await overviewAfter((it) => Object.assign(it, { voters: ['pg2', 'pg3'], quorum: 1 }));
+    expect(verdict.level).toBe('ok');
+    expect(JSON.stringify(verdict)).toContain('The standby with the most WAL would take over');
+  });
+
   test('does not call the cluster healthy while an alert is active, unless it is silenced', async () => {
     const withAlert = (isSilenced: boolean) => (_: MockCluster, hub: Hub) => {
       const off = { state: 'off' } as const;

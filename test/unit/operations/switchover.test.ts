@@ -156,3 +156,23 @@ describe("the leader's agent", () => {
     expect(await sees(PROMOTED)).toMatchObject([{ resumes: id, state: 'succeeded', requested_by: 'bob' }, { id }]);
   });
 });
+
+describe('a manual failover to pg2', () => {
+  const at = (lsn: number): string => member(5432, 'replica', `,"xlog_location":${lsn}`);
+  const QUORUM = {
+    config: '{"synchronous_mode":"quorum"}',
+    sync: '{"leader":"pg1","sync_standby":"pg2,pg3","quorum":1}',
+  };
+
+  test.each<[string, Record<string, string>, number]>([
+    ['the other quorum standby is gone', {}, 1],
+    ['the other quorum standby is ahead', { 'members/pg3': at(200) }, 1],
+    ['the other quorum standby is not ahead', { 'members/pg3': at(100) }, 0],
+    ['the leader can hand over', { leader: 'pg1' }, 0],
+    ['it is the only standby that commits waited for', { sync: '{"leader":"pg1","sync_standby":"pg2"}' }, 0],
+  ])('if %s', (_, keys, count) => {
+    const { view } = readingOf({ ...QUORUM, 'members/pg2': at(100), ...keys });
+    const { warnings } = planLeaderChange({ action: 'failover', cluster: 'shop', view }, { candidate: 'pg2' });
+    expect(warnings.filter(({ message }) => message.startsWith('pg3 may have acknowledged'))).toHaveLength(count);
+  });
+});

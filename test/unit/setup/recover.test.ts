@@ -74,6 +74,12 @@ describe('what a recovery may lose', () => {
     expect(plan([node('pg3', 2, 100)], view).loss).toContain('only pg1 or pg2 had are lost');
   });
 
+  it('is explained for one standby of a quorum, and is nothing for both', () => {
+    const quorum = survivingCopy({ standbys: 'pg2,pg3', quorum: 1 });
+    expect(plan([node('pg3', 2, 100)], quorum).loss).toContain('pg3 may lack the latest commits');
+    expect(plan([node('pg2', 2, 96), node('pg3', 2, 100)], quorum).loss).toContain('has every commit');
+  });
+
   it.each([
     ['a synchronous standby before the confirmed position', [node('pg3', 2, 88)], synchronous],
     ['an older timeline', [node('pg3', 1, 900)], synchronous],

@@ -296,7 +296,8 @@ function synchronousOutlook(best: Contender, { view, field, leader, snapshot }: 
       isDegraded: true,
       detail: `synchronous_commit is ${commit}, so commits do not wait for a standby.`,
     };
-  return { clause: NO_LOSS, isDegraded: false, detail: `Commits are synchronous. ${best.name} would take over.` };
+  const successor = needed > 1 ? 'The standby with the most WAL' : best.name;
+  return { clause: NO_LOSS, isDegraded: false, detail: `Commits are synchronous. ${successor} would take over.` };
 }
 
 function asynchronousOutlook({ name }: Contender, { members, config }: Situation): Outlook {
