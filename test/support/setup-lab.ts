@@ -23,6 +23,11 @@ export interface Installation {
   readonly client: Client;
 }
 
+/** Whether two replicas stream, and a commit waits for either of them. */
+export function hasBothStandbys(members: readonly MemberRow[]): boolean {
+  return members.filter(({ Role, State }) => Role === 'Quorum Standby' && State === 'streaming').length === 2;
+}
+
 /** pg1 has the address 10.0.0.11. */
 export function addressOf(node: number): string {
   return machineAddress(`pg${node}`);

@@ -78,7 +78,9 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
   afterAll(() => cluster.remove());
 
   test('sends nothing for a switchover, and notes that it has no backups', async () => {
-    const candidate = await primary.sql("select application_name from pg_stat_replication where sync_state = 'sync'");
+    const candidate = await primary.sql(
+      "select application_name from pg_stat_replication where sync_state = 'quorum' limit 1",
+    );
     await primary.run(`kornakctl switchover --force --candidate ${candidate}`);
     primary = await cluster.healthy();
     await eventually(doctor).toMatchObject({

@@ -15,12 +15,16 @@ export interface Disaster {
   readonly substitutions: Substitutions;
 }
 
-/** Waits until the cluster has a member in each of the three roles. */
+/** Waits until the cluster has a member in each of the three roles. In quorum mode, the first standby counts as `Sync Standby`, and the second as `Replica`. */
 export function machineWithRole(lab: SetupLab, role: 'Leader' | 'Sync Standby' | 'Replica'): Promise<Machine> {
   const find = async (): Promise<Machine | undefined> => {
     const members = (await lab.members(1)).filter(({ Role, State }) => Role === 'Leader' || State === 'streaming');
-    const roles = new Map(members.map(({ Role, Member }) => [Role, lab.room.at(Member)]));
-    return roles.size === 3 ? roles.get(role) : undefined;
+    const names = new Map(members.map(({ Role, Member }) => [Role, Member]));
+    const [first, second] = members.filter(({ Role }) => Role === 'Quorum Standby');
+    if (first !== undefined && second !== undefined)
+      names.set('Sync Standby', first.Member).set('Replica', second.Member);
+    const isHealthy = ['Leader', 'Sync Standby', 'Replica'].every((each) => names.has(each));
+    return isHealthy ? lab.room.at(names.get(role) ?? role) : undefined;
   };
   return until('the cluster is healthy', find, 60_000);
 }

@@ -1,4 +1,5 @@
 // Two of three machines are lost while a client writes. The tests build on each other.
+// One named standby has every row. setup/quorum-mode loses the same machines in setup's default mode.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Machine } from '../../../lab/machines/machine.ts';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
@@ -13,6 +14,7 @@ const VIRTUAL_IP = '10.0.0.100';
 const FILE = clusterFile(
   [1, 2, 3],
   `proxy: {virtual_ip: ${VIRTUAL_IP}}\nfirewall: true\nbackup: {repository: {path: /mnt/backups}}
+postgresql: {synchronous_mode: on}
 alerts: {channels: [{command: /bin/true}]}`,
 );
 

@@ -7,7 +7,7 @@ import { LAB_NODE } from '../../../lab/machines/packages.ts';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { until } from '../../../src/local/wait.ts';
 import { type GuideStep, QUESTION } from '../../support/guide.ts';
-import type { MemberRow } from '../../support/setup-lab.ts';
+import { hasBothStandbys, type MemberRow } from '../../support/setup-lab.ts';
 
 const MACHINES = ['ops', 'pg1', 'pg2', 'pg3'];
 
@@ -69,11 +69,8 @@ export class GuideLab {
 
   async waitUntilHealthy(): Promise<void> {
     await until(
-      'both replicas stream, and one is synchronous',
-      async () => {
-        const replicas = (await this.#members()).filter(({ State }) => State === 'streaming');
-        return replicas.length === 2 && replicas.some(({ Role }) => Role === 'Sync Standby');
-      },
+      'both replicas stream, and are synchronous',
+      async () => hasBothStandbys(await this.#members()),
       60_000,
     );
   }

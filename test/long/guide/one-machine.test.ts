@@ -72,10 +72,10 @@ describe.skipIf(machinesMissing())('a start with one machine', { timeout: 300_00
   it('becomes a synchronous cluster of three', async () => {
     await lab.apply(renamed([1, 2, 3]));
     await until('a standby is synchronous', async () =>
-      (await lab.members(1)).some(({ Role }) => Role === 'Sync Standby'),
+      (await lab.members(1)).some(({ Role }) => Role === 'Quorum Standby'),
     );
     const config: unknown = JSON.parse(await lab.node(1).run('kornakctl show-config --json'));
-    expect(config).toMatchObject({ synchronous_mode: true, kornak: { require_standby: true } });
+    expect(config).toMatchObject({ synchronous_mode: 'quorum', kornak: { require_standby: true } });
     expect(await lab.node(2).run('kornakctl psql -m pg2 -d store -Atc "SELECT count(*) FROM orders"')).toBe('1000');
     expect(await lab.node(3).run('systemctl is-active kornak-etcd')).toBe('active');
   });

@@ -66,8 +66,8 @@ describe.skipIf(installedMissing())('a paused machine', () => {
     expect(await lab.lost(writers)).toEqual([]);
   });
 
-  it('is replaced by default, and a replica with more WAL than the successor keeps running', async () => {
-    const { lab, cluster, nodeOf, writers } = await openShop('');
+  it('is replaced without a tolerance, and a replica with more WAL than the named standby keeps running', async () => {
+    const { lab, cluster, nodeOf, writers } = await openShop('postgresql: {synchronous_mode: on}');
     const primary = nodeOf('leader');
     const standby = nodeOf('sync_standby');
     const replica = nodeOf('replica');

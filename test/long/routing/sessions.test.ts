@@ -62,14 +62,14 @@ describe.skipIf(installedMissing())('sessions through the installed proxies', ()
   afterAll(() => cluster.remove());
 
   // This comes first, because the agent moves the leadership after a healthy minute, and then not for ten minutes.
-  test("etcd's leadership moves from the primary's machine to the asynchronous replica's", async () => {
+  test("etcd's leadership moves from the primary's machine to a replica's", async () => {
     const identity = () => primary.sql('SELECT pg_postmaster_start_time(), pg_is_in_recovery()');
     const before = await identity();
     await moveEtcdLeader(cluster.nodes, primary);
     const log = () => primary.run('grep -rh leadership /var/log');
     await expect.poll(log, { timeout: 200_000, interval: 1_000 }).toContain("moved etcd's leadership");
     const leader = await until('etcd has a leader', () => etcdLeader(cluster.nodes));
-    expect((await cluster.members(primary)).find(({ name }) => name === leader.name)?.role).toBe('replica');
+    expect((await cluster.members(primary)).find(({ name }) => name === leader.name)?.role).toBe('quorum_standby');
     expect(await identity()).toBe(before);
   });
 

@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
 import { until } from '../../../src/local/wait.ts';
-import { addressOf, type Client, clusterFile, SetupLab } from '../../support/setup-lab.ts';
+import { addressOf, type Client, clusterFile, SetupLab, hasBothStandbys } from '../../support/setup-lab.ts';
 import { asSuperuser, installShop, SHOP } from '../disasters/application.ts';
 import { runSection } from '../disasters/page.ts';
 
@@ -18,14 +18,7 @@ describe.skipIf(machinesMissing())("the manual's short answers", { timeout: 300_
   let client: Client;
   const ctl = (command: string) => lab.node(1).run(`kornakctl ${command}`);
   const allStream = () =>
-    until(
-      'both replicas stream, and one is synchronous',
-      async () => {
-        const streaming = (await lab.members(1)).filter(({ State }) => State === 'streaming');
-        return streaming.length === 2 && streaming.some(({ Role }) => Role === 'Sync Standby');
-      },
-      90_000,
-    );
+    until('both replicas stream, and are synchronous', async () => hasBothStandbys(await lab.members(1)), 90_000);
   const refusesToStart = async (node: number) => {
     await lab.node(node).run('journalctl --rotate --vacuum-time=1ms; systemctl start --no-block kornak');
     await until('the agent reports the mismatch', () => lab.node(node).run('journalctl -u kornak | grep KN8010'));
@@ -129,7 +122,7 @@ describe.skipIf(machinesMissing())("the manual's short answers", { timeout: 300_
     await lab.node(1).run('kornakctl remove shop', 'shop\nYes I am aware\n');
     await lab.node(primary).start('kornak');
     expect(await lab.leader(1)).toBe(primary);
-    expect(await ctl('show-config')).toContain('synchronous_mode: true');
+    expect(await ctl('show-config')).toContain('synchronous_mode: quorum');
     for (const node of replicas) await lab.node(node).start('kornak');
   });
 });

@@ -52,7 +52,7 @@ describe.skipIf(machinesMissing())('a fire drill', { timeout: 600_000 }, () => {
     await expect.poll(() => leftovers(lab), PATIENCE).toBe('');
   });
 
-  it('returns the primary to a node that is no longer the synchronous standby', async () => {
+  it('returns the primary to a node that has just rejoined', async () => {
     const leader = await lab.leader(1);
     const { code, stderr } = await drill(lab, '--force --only postgres');
     expect([code, await lab.leader(1)], stderr).toEqual([0, leader]);

@@ -10,7 +10,7 @@ import { UBUNTU_USER } from '../../../lab/machines/ubuntu.ts';
 import { BACKUP_ERRORS } from '../../../src/errors/features/backup.ts';
 import { until } from '../../../src/local/wait.ts';
 import { README_ANSWERS, readmeBlocks } from '../../support/readme.ts';
-import { type Client, SetupLab } from '../../support/setup-lab.ts';
+import { type Client, SetupLab, hasBothStandbys } from '../../support/setup-lab.ts';
 import { startReceiver } from '../guide/guide-lab.ts';
 
 const NODES = [1, 2, 3];
@@ -29,14 +29,7 @@ describe.skipIf(machinesMissing())('a stand-in for Ubuntu', { timeout: 600_000 }
   const openFirewalls = (output: string) => onAll(output.match(/^ {4}for from in .*/gm)?.join('\n') ?? 'false');
   const versionsOf = (name: string) => onAll(`dpkg-query -W -f '\${Version}' ${name}`);
   const untilHealthy = () =>
-    until(
-      'both replicas stream, and one is synchronous',
-      async () => {
-        const replicas = (await lab.members(1)).filter(({ State }) => State === 'streaming');
-        return replicas.length === 2 && replicas.some(({ Role }) => Role === 'Sync Standby');
-      },
-      120_000,
-    );
+    until('both replicas stream, and are synchronous', async () => hasBothStandbys(await lab.members(1)), 120_000);
 
   beforeAll(async () => {
     lab = await SetupLab.create(3, { debian: 13, cloud: true, ubuntu: true, bare: ['pg1', 'pg2', 'pg3'] });

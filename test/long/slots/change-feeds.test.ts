@@ -69,11 +69,20 @@ for (const { version, failover, copied } of VERSIONS) {
       },
     );
 
+    test('they continue while one of the two replicas has no power', async () => {
+      await carried();
+      const replica = (await cluster.roles())('replica');
+      await replica.cut();
+      for (const slot of slots) expect(await consumers.missedBy(slot)).toEqual([]);
+      await replica.boot();
+      await cluster.healthy();
+    });
+
     test('after a power loss all resume, failover slots miss no row, and the others report a possible gap', async () => {
       const before = await carried();
-      const standby = (await cluster.members(before)).find(({ role }) => role === 'sync_standby');
+      const standbys = cluster.nodes.filter((node) => node !== before).map(({ name }) => name);
       expect(await before.sql("SELECT current_setting('synchronized_standby_slots', true)")).toBe(
-        failover.length > 0 ? standby?.name : '',
+        failover.length > 0 ? standbys.join() : '',
       );
       await before.cut();
       const primary = await cluster.primary();

@@ -43,7 +43,7 @@ const SWITCHOVER: Operation = {
   prepare: async (roles) => ({
     ...command(roles, 'switchover --force'),
     midway: () => untilShell(roles.primary, IS_STOPPING),
-    verify: async ({ primary }) => expect(primary.name).toBe(roles.standby.name),
+    verify: async ({ primary }) => expect(primary.name).not.toBe(roles.primary.name),
   }),
 };
 
@@ -62,7 +62,7 @@ const ROLLING_RESTART: Operation = {
   },
 };
 
-/** Of the synchronous standby, which leaves the primary alone with the spare. */
+/** Of the untroubled standby, which leaves the primary alone with the spare. */
 const REINIT: Operation = {
   name: 'reinit',
   needsSpare: true,

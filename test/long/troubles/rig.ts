@@ -15,7 +15,7 @@ export type Node = Pick<
   'name' | 'address' | 'host' | 'isOn' | 'try' | 'run' | 'cut' | 'boot' | 'stop' | 'start'
 >;
 
-/** The roles at the start of a cell. Commands run on the synchronous standby, which no trouble affects. */
+/** The roles at the start of a cell. Commands run on `standby`, which no trouble affects. In quorum mode, a healthy `spare` is synchronous too. */
 export interface Roles {
   readonly primary: Node;
   readonly standby: Node;
@@ -89,10 +89,9 @@ export class Rig {
       const { members } = await api<{ members: ListedMember[] }>(primary, '/cluster');
       const senders = await sql(primary, "SELECT application_name FROM pg_stat_replication WHERE state = 'streaming'");
       const streaming = members.filter(({ name, state }) => state === 'streaming' && senders.includes(name));
-      const withRole = (role: string) =>
-        healthy.find(({ name }) => streaming.some((member) => member.name === name && member.role === role));
-      const standby = withRole('sync_standby');
-      const spare = troubled ?? withRole('replica');
+      const [standby, spare = troubled] = healthy.filter(({ name }) =>
+        streaming.some((member) => member.name === name && member.role === 'quorum_standby'),
+      );
       if (standby === undefined || spare === undefined) throw new Error(JSON.stringify(members));
       return { primary, standby, spare };
     };

@@ -80,6 +80,7 @@ class Column {
     expect.soft(laterMs, 'the longest wait for a commit after the trouble').toBeLessThan(limitMs);
     const after = await this.#settle();
     expect(await this.#rig.lost(after.primary), LOST_COMMIT).toEqual([]);
+    if (victim === 'spare' && message === undefined) expect(after.primary.name).not.toBe(roles.spare.name);
     await attempt.verify(after);
   }
 

@@ -1,4 +1,4 @@
-// The table's row for the maintenance window, which needs systemd and apt. Only the synchronous standby has a package to update.
+// The table's row for the maintenance window, which needs systemd and apt. Only the untroubled standby has a package to update.
 import { describe, expect } from 'vitest';
 import { REPOSITORY } from '../../../lab/machines/machine.ts';
 import { machinesMissing } from '../../../lab/machines/machines.ts';

@@ -65,7 +65,7 @@ export function describeCaReplacement(installed: () => Installation): void {
     });
 
     it('can switch over afterwards', async () => {
-      const standby = (await lab.members(1)).find(({ Role }) => Role === 'Sync Standby')?.Member;
+      const standby = (await lab.members(1)).find(({ Role }) => Role.endsWith(' Standby'))?.Member;
       await lab.node(1).run(`kornakctl switchover --candidate ${standby} --force`);
       await client.sql('INSERT INTO load DEFAULT VALUES');
     });
