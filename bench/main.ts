@@ -22,7 +22,7 @@ import { measureTableChecks } from './cost/table-checks.ts';
 import { measureHistory } from './history/measure.ts';
 import { BUSY_IDS, measureBusyShop } from './outages/busy/measure.ts';
 import { measureOutages } from './outages/measure.ts';
-import { OUTAGES } from './outages/once.ts';
+import { OUTAGE_IDS } from './outages/schedule.ts';
 import { REPORT_FOLDER, writeReport } from './report/write-report.ts';
 import { measureRouting, ROUTING_PARTS } from './routing/measure.ts';
 import { measureStack, STACK_WORKLOADS } from './routing/stack.ts';
@@ -35,10 +35,10 @@ import { INSTALLED_DISTURBANCES, measureInstalledStability } from './stability/v
 const DISTURBANCE_IDS = [...SETUPS.flatMap(({ disturbances }) => disturbances), ...INSTALLED_DISTURBANCES].map(
   ({ id }) => id,
 );
-const OUTAGE_IDS = Object.keys(OUTAGES);
 const USAGE = `usage: npm run bench -- failover [--peer patroni] [--runs N] [--mode on|quorum|off] [--fault ID]... [--busy] [--pooled]
        npm run bench -- shop     [--peer patroni] [--runs N] [--baseline CHECKOUT] [--fault EVENT]... [--seconds S]
-       npm run bench -- outages  [--peer patroni] [--runs N] [--baseline CHECKOUT] [--plain] [--fault ${OUTAGE_IDS.join('|')}]...
+       npm run bench -- outages  [--peer patroni] [--runs N] [--baseline CHECKOUT] [--plain] [--mode on|quorum]
+                                 [--only ${OUTAGE_IDS.join(',')}]
        npm run bench -- outages --busy [--runs N] [--baseline CHECKOUT] [--only ${BUSY_IDS.join(',')}]
                                  [--scale N] [--total-mb MB] [--hot-mb MB] [--buffers-mb MB] [--seconds S]
        npm run bench -- drivers  [--runs N] [--pooled] [--routed]
@@ -73,16 +73,16 @@ KORNAK_TEST_PATRONI names another Patroni program, with patronictl in the same d
 Faults: ${[START, ...FAULTS.map(({ id }) => id)].join(', ')}
 shop runs transactions on a network with delay. Its --baseline makes single inserts, and --seconds is the time of lossy-network.
 Events: ${SHOP_EVENT_IDS.join(', ')}
-outages gives the README's primary 10 switchovers, 10 kills and 10 power cuts, and 5 more cuts with etcd's leader.
-Its --plain adds a cluster without a bucket.
+outages gives the README's primary 10 switchovers, 10 kills and 10 power cuts. The other events occur 3 times for every 10 of those,
+and all events twice on Patroni. Its --mode replaces this build's default, and --plain adds a cluster without a bucket.
 outages --busy runs each event 3 times in a shop with ${SHOP_SIZE.totalMB} MB, of which ${SHOP_SIZE.hotMB} MB are in use, on limited disks. --scale multiplies
 the total. Without --only, the baseline runs idle, warm and writes. --seconds is the time of an idle run. Logs go to traces/.
 commands times kornakctl and the dashboard on a node and over SSH. Its --baseline is measured instead of this build.
 Conditions and commands: ${COMMAND_IDS.join(', ')}
 stack also measures the default paths of Autobase and Pigsty. Its --baseline prints other settings for jdbc and asyncpg.
 drivers --routed puts the nodes in three subnets, and compares the local proxy with the virtual IP.
-stability runs each disturbance three times in modes on and off, and once on Patroni. It exits 1 if Kornak stops a primary,
-or suspends one without a cut.
+stability runs each disturbance three times in modes quorum, on and off, and once on Patroni. It exits 1 if Kornak stops a primary,
+suspends one without a cut, loses a row, or changes /sync in calm or vip-calm.
 The vip- disturbances run on the installed cluster, where a move of the virtual IP or a client's error counts too.
 Disturbances: ${DISTURBANCE_IDS.join(', ')}
 `;
@@ -151,6 +151,11 @@ function modes(fallback: readonly SyncMode[] = ['on']): readonly SyncMode[] {
   );
 }
 
+function outageMode(): SyncMode | undefined {
+  const [mode, ...others] = modes([]);
+  return mode === 'off' || others.length > 0 ? refuse('outages takes one --mode, on or quorum') : mode;
+}
+
 function peerOf(name: string | undefined): 'patroni' | undefined {
   return name === undefined || name === 'patroni' ? name : refuse(`--peer ${name}: only patroni is supported`);
 }
@@ -190,13 +195,13 @@ async function stability(): Promise<void> {
   if (missing !== undefined) throw new Error(`stability needs network namespaces: ${missing}`);
   const order = { only: faults(DISTURBANCE_IDS), journal, say };
   let stopped = 0;
-  for (const mode of values['peer-only'] ? [] : modes(['on', 'off']))
+  for (const mode of values['peer-only'] ? [] : modes(['quorum', 'on', 'off']))
     stopped += await measureStability({ ...order, product: 'kornak', mode, runs });
   const harmful = values['peer-only'] ? 0 : await measureInstalledStability({ ...order, runs });
   const noPeer = values['no-peer'] ? '--no-peer' : PRODUCTS.patroni.missing();
   if (noPeer === undefined) await measureStability({ ...order, product: 'patroni', mode: 'on', runs: 1 });
   else say(`patroni is skipped: ${noPeer}`);
-  if (stopped > 0) throw new Error(`Kornak stopped or needlessly suspended a healthy primary in ${stopped} runs`);
+  if (stopped > 0) throw new Error(`Kornak harmed a healthy cluster in ${stopped} runs`);
   if (harmful > 0) throw new Error(`${harmful} disturbances harmed the installed cluster`);
 }
 
@@ -255,10 +260,12 @@ const COMMANDS: Readonly<Record<string, () => Promise<unknown>>> = {
       : measureOutages({
           products: products(),
           runs: count(values.runs ?? '10', '--runs'),
-          peerRuns: count(values['peer-runs'] ?? '5', '--peer-runs'),
+          peerRuns: count(values['peer-runs'] ?? '2', '--peer-runs'),
+          mode: outageMode(),
           only: faults(OUTAGE_IDS),
           baseline: values.baseline,
           addsPlain: values.plain,
+          isPeerAtOnce: values['peer-at-once'],
           traceDir: join(dirname(values.journal), 'traces'),
           journal,
           say,

@@ -68,7 +68,7 @@ export function linesAt(ms: number, node: string, output: string): readonly LogL
 export function traceText(lines: readonly LogLine[]): string {
   return lines
     .toSorted((a, b) => a.ms - b.ms)
-    .map(({ ms, node, text }) => `${ms} ${node} ${text}\n`)
+    .map(({ ms, node, text }) => `${Math.round(ms)} ${node} ${text}\n`)
     .join('');
 }
 

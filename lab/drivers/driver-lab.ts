@@ -1,6 +1,7 @@
 // Real drivers on the installed cluster, each with the settings that `kornakctl connect` prints on a node.
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { SyncMode } from '../cluster/member-config.ts';
 import { InstalledCluster, type InstallOptions } from '../installed/cluster.ts';
 import type { InstalledNode } from '../installed/node.ts';
 import { httpStatus, startHaproxy } from '../proxy/host-haproxy.ts';
@@ -37,6 +38,10 @@ export interface ClientChoice {
 
 export interface DriverLabOptions extends InstallOptions {
   readonly loadBalancer?: string;
+  /** The default is true, unless the caller runs a `loadBalancer`. */
+  readonly hasVirtualIp?: boolean;
+  /** Replaces setup's default. */
+  readonly synchronousMode?: SyncMode | undefined;
   /** Added to the cluster file. */
   readonly more?: string;
   /** Another build of Kornak. */
@@ -48,18 +53,18 @@ export class DriverLab {
   readonly #built = new Map<string, ClientCommand>();
   readonly #running: { stop(): void }[] = [];
 
-  /** The cluster has a virtual IP, unless the caller runs a `loadBalancer`. */
   static async create(
-    { loadBalancer, more = '', checkout, ...options }: DriverLabOptions = {},
+    { loadBalancer, more = '', checkout, synchronousMode, ...options }: DriverLabOptions = {},
     parameters: Readonly<Record<string, string>> = {},
   ): Promise<DriverLab> {
-    const postgresql = JSON.stringify({ parameters: { ...PARAMETERS, ...parameters } });
-    const wayIn = loadBalancer === undefined ? `virtual_ip: ${VIRTUAL_IP}` : `load_balancer: ${loadBalancer}`;
-    const file = `proxy: { ${wayIn} }\npostgresql: ${postgresql}\n${more}`;
+    const { hasVirtualIp = loadBalancer === undefined } = options;
+    const proxy = { virtual_ip: hasVirtualIp ? VIRTUAL_IP : undefined, load_balancer: loadBalancer };
+    const postgresql = { synchronous_mode: synchronousMode, parameters: { ...PARAMETERS, ...parameters } };
+    const file = `proxy: ${JSON.stringify(proxy)}\npostgresql: ${JSON.stringify(postgresql)}\n${more}`;
     const cluster = await InstalledCluster.create(file, checkout, options);
     try {
       await runChecked([...cluster.otherApp.enter, 'sysctl', RETRIES_SYSCTL]);
-      if (loadBalancer === undefined)
+      if (hasVirtualIp)
         await until('the virtual IP answers', () => cluster.sql(cluster.url(VIRTUAL_IP, 5000), 'SELECT 1'));
       await cluster.sql(cluster.url((await cluster.primary()).address, 5000), SCHEMA);
       return new DriverLab(cluster);

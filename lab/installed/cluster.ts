@@ -36,6 +36,8 @@ export interface InstallOptions {
   readonly routed?: { readonly floating: readonly string[] } | undefined;
   /** Delays and loses packets, and allows `network.pause`. Not together with `routed`. */
   readonly links?: LinkQuality;
+  /** The largest packet on those `links`. */
+  readonly mtu?: number;
   /** Runs when the machines have their files, before their first boot. */
   readonly beforeBoot?: (cluster: InstalledCluster) => Promise<void>;
   /** The secrets that the cluster file names. */
@@ -54,11 +56,11 @@ export function installedMissing(): string | undefined {
   return programsMissing(...programs) ?? namespacesMissing();
 }
 
-function createNetwork(name: string, { routed, links }: InstallOptions): Promise<Network> {
+function createNetwork(name: string, { routed, links, mtu }: InstallOptions): Promise<Network> {
   const apps = [OTHER_APP_ADDRESS, machineAddress('ops')];
   if (routed !== undefined) return Network.createRouted(name, [...apps, ...ROUTED_ADDRESSES], routed.floating);
   const addresses = [...apps, ...NAMES.map(machineAddress)];
-  return links === undefined ? Network.create(name, addresses) : Network.createSlow(name, addresses, links);
+  return links === undefined ? Network.create(name, addresses) : Network.createSlow(name, addresses, links, mtu);
 }
 
 export class InstalledCluster {

@@ -1,5 +1,7 @@
 // A machine made of namespaces, which runs the files and units that `kornakctl setup render` wrote for it.
 // It shares the kernel, the clock and the page cache with this computer, so a power cut loses no unsynced write.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { type FileHandle, mkdir, open, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -22,6 +24,8 @@ const VOLUME_IMAGE = 'postgresql.img';
 /** A file system in this file of a machine holds both PostgreSQL's and etcd's data. */
 export const SHARED_VOLUME_IMAGE = 'shared.img';
 const VOLUME = '/var/lib/postgresql';
+/** The input closes however this process ends. That matters, because a process blocked in a frozen file system cannot be killed. */
+const STALL = 'fsfreeze -f /dev/fd/3 || exit; echo stalled; read -t 120; fsfreeze -u /dev/fd/3';
 
 /** Process 1. The arguments are the machine's name, its disk, the workspace and the checkout. */
 const INIT = String.raw`umask 022; hostname "$1"; cd "$2"
@@ -123,6 +127,19 @@ export class InstalledNode {
   async limitVolume(mbPerSecond: number): Promise<void> {
     if (this.#volume === undefined) throw new Error(`${this.name} has no volume`);
     await this.host.group.limitDisk(await this.run(`mountpoint -d ${VOLUME}`), mbPerSecond * 1e6);
+  }
+
+  /** Every write to the volume waits until the returned function is called, or for two minutes. */
+  async stallVolume(): Promise<() => Promise<void>> {
+    if (this.#volume === undefined) throw new Error(`${this.name} has no volume`);
+    const child = spawn('bash', ['-c', STALL], { stdio: ['pipe', 'pipe', 'inherit', this.#volume.fd], detached: true });
+    const exited = once(child, 'exit');
+    if ((await child.stdout?.[Symbol.asyncIterator]().next())?.done !== false)
+      throw new Error(`cannot stall the volume of ${this.name}`);
+    return async () => {
+      child.stdin?.end();
+      await exited;
+    };
   }
 
   /** Unmounts the volume of a machine that is off. */

@@ -38,6 +38,7 @@ export class Network {
   #floating: readonly string[] | undefined;
   #slowSwitch: SlowSwitch | undefined;
   #hasPublicLinks = false;
+  #mtu: number | undefined;
 
   private constructor(name: string, hosts: readonly NamespaceHost[]) {
     this.#name = name;
@@ -79,15 +80,25 @@ export class Network {
     return network;
   }
 
-  /** An isolated network, like that of `create`, whose links can be slow, lossy or interrupted. */
-  static async createSlow(name: string, addresses: readonly string[], quality: LinkQuality): Promise<Network> {
+  /**
+   * An isolated network, like that of `create`, whose links can be slow, lossy or interrupted. Its switch spends CPU time on
+   * each frame, so large transfers need a large `mtu`.
+   */
+  static async createSlow(
+    name: string,
+    addresses: readonly string[],
+    quality: LinkQuality,
+    mtu?: number,
+  ): Promise<Network> {
     const network = await Network.create(name, addresses);
+    network.#mtu = mtu;
     network.#slowSwitch = await SlowSwitch.start(network.#switch, addresses.length);
     for (const [index, host] of network.hosts.entries()) {
       const bridge = network.#bridgeOf(host);
       await ip('-n', network.#switch, 'link', 'add', bridge, 'up', 'type', 'bridge');
       for (const device of [`tap${index}`, network.#portOf(host)])
         await ip('-n', network.#switch, 'link', 'set', device, 'master', bridge, 'up');
+      await network.#setMtu(host);
     }
     network.setQuality(quality);
     return network;
@@ -193,8 +204,17 @@ export class Network {
     await ip('-n', this.#switch, 'link', 'set', port, 'master', this.#bridgeOf(host), 'up');
     await ip('-n', namespace, 'addr', 'add', `${address}/24`, 'dev', 'eth0');
     await ip('-n', namespace, 'link', 'set', 'eth0', 'address', this.#macOf(host), 'up');
+    await this.#setMtu(host);
     await this.#route(host);
     await this.#connectPublic(host);
+  }
+
+  async #setMtu(host: NamespaceHost): Promise<void> {
+    if (this.#mtu === undefined) return;
+    const mtu = ['mtu', String(this.#mtu)];
+    for (const device of [`tap${this.hosts.indexOf(host)}`, this.#portOf(host)])
+      await ip('-n', this.#switch, 'link', 'set', device, ...mtu);
+    await ip('-n', host.namespace, 'link', 'set', 'eth0', ...mtu);
   }
 
   async #connectPublic(host: NamespaceHost): Promise<void> {

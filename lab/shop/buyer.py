@@ -23,7 +23,11 @@ def insert(cursor, sale):
     cursor.execute("INSERT INTO writes VALUES (%s)", [sale])
 
 
-sell = {"orders": order, "inserts": insert}[workload]
+def feed(cursor, sale):
+    cursor.execute("INSERT INTO feed VALUES (%s, repeat('x', 1000))", [sale])
+
+
+sell = {"orders": order, "inserts": insert, "feed": feed}[workload]
 connection = None
 print("ok started")
 for line in sys.stdin:

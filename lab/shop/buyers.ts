@@ -34,6 +34,7 @@ export interface BuyerTally {
 
 export const BUYER = ['/usr/bin/python3', '-u', join(PACKAGE_ROOT, 'lab/shop/buyer.py')];
 const PAUSE_MS = { kept: 20, 'per-request': 100 };
+const FEED_PAUSE_MS = 5;
 
 /** The local proxy must already run, if a way uses it. `lab.stopClients` ends the buyers. */
 export async function startBuyers(
@@ -58,6 +59,15 @@ INSERT INTO stock VALUES ${ways.map((way) => `('${way}')`).join(', ')} ON CONFLI
     return { way, writers, visitor: writers[0] };
   };
   return Promise.all(ways.map(startWay));
+}
+
+/** A client that keeps WAL flowing: it commits rows of 1 kB to the table `feed`, almost without a pause. */
+export async function startFeed(lab: DriverLab, url: string): Promise<DriverWriter> {
+  const { app, dir, password } = lab.cluster;
+  await lab.cluster.sql(url, 'CREATE TABLE feed (id uuid, payload text)');
+  const command = [...app.launchPrefix, ...BUYER, url, 'feed', 'kept', 'feed'];
+  const client = await lab.start({ name: 'Feed', dir, command, env: { PGPASSWORD: password } });
+  return lab.write(client, (id) => id, FEED_PAUSE_MS);
 }
 
 /** The waits and the errors that ended after `sinceMs`. */
