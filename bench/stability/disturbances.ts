@@ -12,6 +12,8 @@ export interface Disturbance {
   readonly isSyncOnly?: true;
   /** It can cut the primary off from etcd and its synchronous standby at once, which is a reason to suspend the postmaster. */
   readonly isCut?: true;
+  /** No member fails, so /sync must not change. */
+  readonly isCalm?: true;
   /** Disturbs the cluster, and undoes that before it resolves. */
   readonly run: (cluster: BenchCluster, primary: Member) => Promise<void>;
 }
@@ -39,6 +41,16 @@ function replicaWithEtcdLeader(cluster: BenchCluster, primary: Member): Promise<
   };
   return until("a replica's host runs etcd's leader", find, WITHIN_MS);
 }
+
+export const CALM_MS = 10_000;
+
+const CALM: Disturbance = {
+  id: 'calm',
+  title: 'nothing fails for 10 s',
+  isSyncOnly: true,
+  isCalm: true,
+  run: () => sleep(CALM_MS),
+};
 
 const REPLICA_CUT: Disturbance = {
   id: 'replica-cut',
@@ -109,7 +121,7 @@ const SLOW_ELECTION: Disturbance = {
 export const SETUPS: readonly Setup[] = [
   {
     order: { hasHosts: true, dcs: { ...TIMINGS, failsafe_mode: true } },
-    disturbances: [REPLICA_CUT, AGENT_RESTART, AGENT_FREEZE, ETCD_ROLLING_RESTART],
+    disturbances: [CALM, REPLICA_CUT, AGENT_RESTART, AGENT_FREEZE, ETCD_ROLLING_RESTART],
   },
   { order: { dcs: { ...TIMINGS, failsafe_mode: false } }, disturbances: [ETCD_STALL] },
   {

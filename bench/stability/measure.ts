@@ -1,9 +1,10 @@
-// Counts how often a disturbance stops or suspends a healthy primary, with a client writing and every core busy.
+// Counts how often a disturbance stops or suspends a healthy primary or changes /sync, with a client writing and every core busy.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SyncMode } from '../../lab/cluster/member-config.ts';
 import { HA_ERRORS } from '../../src/errors/ha.ts';
 import type { Member } from '../../src/local/cluster/member.ts';
 import { type ProductName, PRODUCTS } from '../../src/local/cluster/product.ts';
+import { readKey } from '../../lab/etcd/queries.ts';
 import { starveCpu } from '../../lab/faults/cpu-load.ts';
 import { CountingWriter } from '../../lab/writer/counting-writer.ts';
 import { BenchCluster } from '../cluster.ts';
@@ -23,6 +24,7 @@ export interface StabilityOrder {
 interface Run {
   readonly isStopped: boolean;
   readonly isSuspended: boolean;
+  readonly hasSyncChanged: boolean;
   readonly gapMs: number;
   readonly lost: number;
 }
@@ -39,10 +41,16 @@ async function primaryIdentity(member: Member): Promise<unknown> {
   return (await member.sql(query).catch(() => []))[0]?.['started'];
 }
 
+async function syncRevision(cluster: BenchCluster): Promise<number | undefined> {
+  return (await readKey(cluster.etcd, cluster.keyPath('sync')))?.revision;
+}
+
 async function runOnce(cluster: BenchCluster, disturbance: Disturbance, watchMs: number): Promise<Run> {
   // Patroni 3.0 may leave its standbys asynchronous after a restart of the leader's agent.
   const primary = await (cluster.order.product === 'patroni' ? cluster.healthy() : cluster.ready());
+  if (cluster.order.mode === 'quorum') await cluster.synchronous(cluster.members.length - 1, RECOVERY_MS);
   const before = await primaryIdentity(primary);
+  const syncBefore = await syncRevision(cluster);
   const logged = (await primary.log()).length;
   const writer = new CountingWriter(cluster);
   await writer.start();
@@ -56,17 +64,26 @@ async function runOnce(cluster: BenchCluster, disturbance: Disturbance, watchMs:
   await writer.stop();
   const isStopped = before === undefined || (await primaryIdentity(primary)) !== before;
   const isSuspended = (await primary.log()).slice(logged).includes(HA_ERRORS.postmasterSuspended().code);
-  if (isStopped || (isSuspended && disturbance.isCut !== true)) process.stderr.write(`${await cluster.lastWords()}\n`);
-  return { isStopped, isSuspended, gapMs: writer.outageMs(startMs), lost: (await writer.lost()).length };
+  const hasSyncChanged = (await syncRevision(cluster)) !== syncBefore;
+  const lost = (await writer.lost()).length;
+  const run = { isStopped, isSuspended, hasSyncChanged, gapMs: writer.outageMs(startMs), lost };
+  if (isHarmed(run, disturbance)) process.stderr.write(`${await cluster.lastWords()}\n`);
+  return run;
+}
+
+function isHarmed({ isStopped, isSuspended, hasSyncChanged, lost }: Run, { isCut, isCalm }: Disturbance): boolean {
+  return isStopped || lost > 0 || (isSuspended && isCut !== true) || (hasSyncChanged && isCalm === true);
 }
 
 function report(
   { product, mode, journal, say }: StabilityOrder,
-  { id, title, isCut }: Disturbance,
+  disturbance: Disturbance,
   runs: readonly Run[],
 ): number {
+  const { id, title } = disturbance;
   const stopped = runs.filter(({ isStopped }) => isStopped).length;
   const suspended = runs.filter(({ isSuspended }) => isSuspended).length;
+  const syncChanged = runs.filter(({ hasSyncChanged }) => hasSyncChanged).length;
   const longestGapMs = Math.max(...runs.map(({ gapMs }) => gapMs));
   const lost = runs.reduce((sum, run) => sum + run.lost, 0);
   journal.add('stability', PRODUCTS[product], {
@@ -76,14 +93,15 @@ function report(
     runs: runs.length,
     stopped,
     suspended,
+    syncChanged,
     longestGapMs,
     lost,
   });
   const gap = (longestGapMs / 1_000).toFixed(1);
   say(
-    `${product}, synchronous_mode ${mode}, ${title}: stopped in ${stopped} of ${runs.length} runs, suspended in ${suspended}, longest gap ${gap} s, lost ${lost}`,
+    `${product}, synchronous_mode ${mode}, ${title}: stopped in ${stopped} of ${runs.length} runs, suspended in ${suspended}, /sync changed in ${syncChanged}, longest gap ${gap} s, lost ${lost}`,
   );
-  return runs.filter(({ isStopped, isSuspended }) => isStopped || (isSuspended && isCut !== true)).length;
+  return runs.filter((run) => isHarmed(run, disturbance)).length;
 }
 
 async function measureSetup(order: StabilityOrder, setup: Setup): Promise<number> {
@@ -92,7 +110,9 @@ async function measureSetup(order: StabilityOrder, setup: Setup): Promise<number
     ({ id, isSyncOnly }) => (only.length === 0 || only.includes(id)) && (mode !== 'off' || isSyncOnly !== true),
   );
   if (chosen.length === 0) return 0;
-  const cluster = await BenchCluster.prepare({ ...setup.order, product, mode });
+  // As in setup's default for three nodes.
+  const dcs = { ...setup.order.dcs, ...(mode === 'quorum' && { kornak: { require_standby: true } }) };
+  const cluster = await BenchCluster.prepare({ ...setup.order, dcs, product, mode });
   let endLoad: (() => void) | undefined;
   let stopped = 0;
   try {
@@ -114,7 +134,7 @@ async function measureSetup(order: StabilityOrder, setup: Setup): Promise<number
   }
 }
 
-/** Returns the number of runs in which the primary was stopped, or was suspended without a cut. */
+/** Returns the number of runs that harmed the cluster. */
 export async function measureStability(order: StabilityOrder): Promise<number> {
   let stopped = 0;
   for (const setup of SETUPS) stopped += await measureSetup(order, setup);

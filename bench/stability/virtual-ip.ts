@@ -4,9 +4,10 @@ import { DriverLab, VIRTUAL_IP } from '../../lab/drivers/driver-lab.ts';
 import { stalled } from '../../lab/drivers/writer.ts';
 import { starveCpu } from '../../lab/faults/cpu-load.ts';
 import { AddressWatch } from '../../lab/installed/address-watch.ts';
-import { etcdLeader, moveEtcdLeader } from '../../lab/installed/etcd.ts';
+import { etcdLeader, keyVersion, moveEtcdLeader } from '../../lab/installed/etcd.ts';
 import type { InstalledNode } from '../../lab/installed/node.ts';
 import { PRODUCTS } from '../../src/local/cluster/product.ts';
+import { CALM_MS } from './disturbances.ts';
 import type { StabilityOrder } from './measure.ts';
 
 type Order = Omit<StabilityOrder, 'product' | 'mode'>;
@@ -14,6 +15,8 @@ type Order = Omit<StabilityOrder, 'product' | 'mode'>;
 interface InstalledDisturbance {
   readonly id: string;
   readonly title: string;
+  /** No member fails, so /sync must not change. */
+  readonly isCalm?: true;
   /** The primary's machine has the virtual IP, and the sessions of the local proxy. */
   readonly run: (primary: InstalledNode, nodes: readonly InstalledNode[]) => Promise<void>;
 }
@@ -21,10 +24,10 @@ interface InstalledDisturbance {
 /** Longer than keepalived takes to act on a failed check. */
 const WATCH_MS = 6_000;
 const IDENTITY = 'SELECT pg_postmaster_start_time(), pg_is_in_recovery()';
-/** A change of the synchronous standby is reported, but is no harm. */
-const COUNT_REPLACEMENTS = 'grep -r code=KN8221 /var/log/kornak | wc -l';
+const SYNC_KEY = '/service/shop/sync';
 
 export const INSTALLED_DISTURBANCES: readonly InstalledDisturbance[] = [
+  { id: 'vip-calm', title: 'nothing fails for 10 s', isCalm: true, run: () => sleep(CALM_MS) },
   {
     id: 'vip-busy',
     title: '16 more busy loops for each core, for 10 s',
@@ -77,7 +80,11 @@ export async function measureInstalledStability(order: Order): Promise<number> {
   }
 }
 
-async function doesHarm(lab: DriverLab, { id, title, run }: InstalledDisturbance, order: Order): Promise<boolean> {
+async function doesHarm(
+  lab: DriverLab,
+  { id, title, isCalm, run }: InstalledDisturbance,
+  order: Order,
+): Promise<boolean> {
   const { runs, journal, say } = order;
   const primary = await lab.cluster.healthy();
   const hostList = await lab.routeThrough(primary);
@@ -86,7 +93,8 @@ async function doesHarm(lab: DriverLab, { id, title, run }: InstalledDisturbance
   const clients = await lab.connect(ways.map((flags) => ({ driver: 'psql', flags })));
   const writers = clients.map((client) => lab.write(client));
   const before = await primary.sql(IDENTITY);
-  const replacedBefore = Number(await primary.run(COUNT_REPLACEMENTS));
+  const syncBefore = await keyVersion(primary, SYNC_KEY);
+  if (syncBefore === 0) throw new Error(`${SYNC_KEY} does not exist`);
   const address = new AddressWatch(lab.cluster.nodes, VIRTUAL_IP);
   const endLoad = starveCpu(1);
   const startMs = performance.now();
@@ -109,21 +117,19 @@ async function doesHarm(lab: DriverLab, { id, title, run }: InstalledDisturbance
     lost: (await lab.lost(writers)).length,
   };
   const longestGapMs = Math.max(...writers.map((writer) => writer.longestGapMs(startMs)));
-  const standbysReplaced = Number(await primary.run(COUNT_REPLACEMENTS)) - replacedBefore;
+  const syncWrites = (await keyVersion(primary, SYNC_KEY)) - syncBefore;
   journal.add('installed-stability', PRODUCTS.kornak, {
     disturbance: id,
     title,
     runs,
     longestGapMs,
-    standbysReplaced,
+    syncWrites,
     ...harm,
   });
-  const counts = Object.entries({ ...harm, 'standbys replaced': standbysReplaced }).map(
-    ([name, count]) => `${name} ${count}`,
-  );
+  const counts = Object.entries({ ...harm, 'writes of /sync': syncWrites }).map(([name, count]) => `${name} ${count}`);
   say(
     `installed cluster, ${title}, ${runs} runs: ${counts.join(', ')}, longest gap ${(longestGapMs / 1_000).toFixed(1)} s`,
   );
   for (const error of new Set(errors)) say(`  ${error}`);
-  return Object.values(harm).some((count) => count > 0);
+  return Object.values(harm).some((count) => count > 0) || (isCalm === true && syncWrites !== 0);
 }

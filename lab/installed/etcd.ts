@@ -24,6 +24,12 @@ export async function moveEtcdLeader(nodes: readonly EtcdNode[], to: EtcdNode): 
   });
 }
 
+/** How often a key has been written since it was created. 0 if it does not exist. */
+export async function keyVersion(node: EtcdNode, key: string): Promise<number> {
+  const answer = await request(node, 'kv/range', { key: Buffer.from(key).toString('base64') });
+  return Number((JSON.parse(answer) as { kvs?: { version: string }[] }).kvs?.[0]?.version ?? 0);
+}
+
 async function statusOf(node: EtcdNode): Promise<EtcdStatus> {
   return JSON.parse(await request(node, 'maintenance/status', {})) as EtcdStatus;
 }
