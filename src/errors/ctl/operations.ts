@@ -195,6 +195,11 @@ export const OPERATIONS_ERRORS = {
     message: 'reinitialization of {names} did not complete within {seconds} seconds',
     hint: 'the copy continues; follow it with "kornakctl list", and raise --timeout next time',
   }),
+  updateIncomplete: defineError({
+    code: 'KN2288',
+    message: 'the update is incomplete: {detail}',
+    hint: 'run the command again with that package, or leave kornak out with --only',
+  }),
   reinitOfLeader: defineError({
     code: 'KN2289',
     message: 'cannot reinitialize {name}, because it is the leader',

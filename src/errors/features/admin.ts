@@ -273,6 +273,11 @@ export const ADMIN_ERRORS = {
     message: '{name} accepts secrets only in an authenticated request over TLS',
     hint: 'set restapi.certfile and restapi.authentication, or run the command on that member',
   }),
+  certificateUnchecked: defineError({
+    code: 'KN0779',
+    message: '{name} has stored its new certificates, but could not check that they are in use: {reason}',
+    hint: 'check the log of that server, and then run "kornakctl tls status"',
+  }),
   cannotReload: defineError({
     code: 'KN0771',
     message: '{name} cannot reload its configuration: {detail}',

@@ -71,6 +71,8 @@ export const INSTALLED_CERTIFICATE = z.object({
   ca_expires_at: z.string().optional(),
   /** What is wrong with it. */
   defect: z.string().optional(),
+  /** Why it is unknown whether a running server presents it. */
+  unchecked: z.string().optional(),
   /** Why the agent cannot replace it. */
   blocker: z.string().optional(),
 });

@@ -3,6 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { ownVersion } from '../../client/own-version.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { ADOPT_ERRORS } from '../../errors/features/adopt.ts';
+import { CTL_ERRORS } from '../../errors/ctl.ts';
 import { SETUP_ERRORS } from '../../errors/features/setup.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { Refusal } from '../../system/refusal.ts';
@@ -46,14 +47,22 @@ export async function update(file: string, options: UpdateOptions, terminal: Ter
     const plan = await preparePlan(hosts, { ...options, file }, context, terminal);
     for (const line of updateLines(plan)) terminal.out(line);
     const asked = { question: `Update ${spec.name}?`, declined: SETUP_ERRORS.updateDeclined() };
-    if (plan.stages.length === 0 || !(await confirmPlan(asked, options, terminal))) return 0;
+    if (plan.stages.length === 0) return options.dryRun === true ? 0 : assertComplete(plan);
+    if (!(await confirmPlan(asked, options, terminal))) return 0;
     await runUpdate(plan, context, terminal);
     const [node] = hostsWith('database', hosts);
     if (node !== undefined && !(await runDoctor(node, true, shellFor, terminal)))
       throw new KornakError(SETUP_ERRORS.unhealthy({ host: hostLabel(node) }));
+    assertComplete(plan);
     terminal.out(`\nUpdated ${spec.name}. "kornakctl setup plan" shows whether the new versions have new settings.`);
     return 0;
   });
+}
+
+/** Returns the exit code. Throws Refusal if a package was missing. */
+function assertComplete({ omissions }: PreparedUpdate): number {
+  if (omissions.length > 0) throw new Refusal(CTL_ERRORS.updateIncomplete({ detail: omissions.join(' ') }));
+  return 0;
 }
 
 /** Whether the cluster can do without a host is judged from the file, so the file must describe the cluster as it is. */
@@ -90,13 +99,14 @@ export async function readHosts(
 }
 
 type Request = UpdateOptions & { readonly file: string };
+type PreparedUpdate = UpdatePlan & { readonly omissions: readonly string[] };
 
 async function preparePlan(
   seen: readonly ObservedHost[],
   request: Request,
   context: UpdateContext,
   terminal: Terminal,
-): Promise<UpdatePlan> {
+): Promise<PreparedUpdate> {
   const { spec, fixed } = context;
   const { only, all: isWholeMachine, reboot = false, allowDowntime = false } = request;
   const major = fixed['postgresql.version'];
@@ -121,7 +131,8 @@ async function preparePlan(
   const plan = planUpdate({ spec, hosts, programs, files, ownAddresses, reboot, allowDowntime, health });
   const primary = stepsOf(plan.stages).find(({ kind }) => kind === 'switchover')?.host;
   const losses = primary === undefined ? [] : await switchoverWarnings(primary, context);
-  return { ...plan, notes: [...missingFileNotes(hosts, files), ...plan.notes, ...losses] };
+  const omissions = missingFileNotes(hosts, files);
+  return { ...plan, omissions, notes: [...omissions, ...plan.notes, ...losses] };
 }
 
 /** Names the hosts that stay behind this kornakctl, because neither apt nor a file has its version. */

@@ -1,6 +1,7 @@
 // Reports and replaces the certificates of this member.
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
-import { deadlineIn, poll } from '../../../system/deadline.ts';
+import { postmasterAtWork } from '../../../postgres/access/processes/find-postmaster.ts';
+import { type Deadline, deadlineIn, poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { type AdminContext, readMemberFiles } from '../admin-member.ts';
 import { readText } from '../hardware.ts';
@@ -15,6 +16,13 @@ export type NewCertificate = KeyPair & { readonly service: string };
 /** The slots that share one certificate file. */
 type Group = readonly [Slot, ...Slot[]];
 
+interface ServerCheck {
+  /** A service that presents another certificate. */
+  readonly outdated?: string | undefined;
+  /** Why it is unknown what one of them presents. */
+  readonly unchecked?: string | undefined;
+}
+
 const LOADED_MS = 20_000;
 const POLL_MS = 100;
 
@@ -27,6 +35,7 @@ export async function installedCertificates(context: AdminContext): Promise<read
       const unreadable = certificate === undefined ? certFile : key === undefined ? keyFile : undefined;
       const defect = unreadable === undefined ? await defectOf(pair, group) : `the agent cannot read ${unreadable}`;
       const authorities = await Promise.all(group.flatMap(({ caFile }) => caFile ?? []).map(readText));
+      const { outdated, unchecked } = await checkServers(context, pair, group);
       return {
         services: group.map(({ service }) => service),
         certfile: certFile,
@@ -35,7 +44,8 @@ export async function installedCertificates(context: AdminContext): Promise<read
         certificate: certificatesIn(pair.certificate).join(''),
         hosts: hostsOf(group),
         ca_expires_at: authorityExpiry(pair.certificate, authorities.join('\n')),
-        defect: defect ?? ((await isServed(pair, group)) ? undefined : 'the server has not loaded it'),
+        defect: defect ?? (outdated && 'the server has not loaded it'),
+        unchecked,
         blocker: await blockerOf(group),
       };
     }),
@@ -68,11 +78,22 @@ export async function installCertificates(
   await replaceFiles(texts);
   member.reload();
   const deadline = deadlineIn(clock, LOADED_MS, signal);
-  for (const { pair, group } of installed)
-    if ((await poll(async () => (await isServed(pair, group)) || undefined, POLL_MS, deadline)) === undefined)
-      throw new Refusal(
-        ADMIN_ERRORS.cannotReload({ name, detail: `${group[0].service} still presents its old certificate` }),
-      );
+  for (const { pair, group } of installed) await awaitServed(context, pair, group, deadline);
+}
+
+async function awaitServed(context: AdminContext, pair: KeyPair, group: Group, deadline: Deadline): Promise<void> {
+  const { name } = context;
+  let last: ServerCheck = {};
+  const look = async (): Promise<true | undefined> => {
+    last = await checkServers(context, pair, group);
+    return (last.outdated ?? last.unchecked) === undefined || undefined;
+  };
+  if (await poll(look, POLL_MS, deadline)) return;
+  throw new Refusal(
+    last.outdated === undefined
+      ? ADMIN_ERRORS.certificateUnchecked({ name, reason: last.unchecked ?? '' })
+      : ADMIN_ERRORS.cannotReload({ name, detail: `${last.outdated} still presents its old certificate` }),
+  );
 }
 
 function groupsOf(slots: readonly Slot[]): readonly Group[] {
@@ -111,9 +132,21 @@ async function blockerOf([{ certFile, keyFile, blocker }]: Group): Promise<strin
   return key.includes('ENCRYPTED') ? 'its key is encrypted' : undefined;
 }
 
-/** A server that does not answer will read the file when it starts. */
-async function isServed({ certificate }: KeyPair, group: Group): Promise<boolean> {
+/** A PostgreSQL that is stopped will read the file when it starts. */
+async function checkServers({ member }: AdminContext, { certificate }: KeyPair, group: Group): Promise<ServerCheck> {
   const wanted = certificatesIn(certificate)[0]?.fingerprint256;
-  const served = await Promise.all(group.flatMap(({ server }) => server ?? []).map(servedCertificate));
-  return served.every((each) => each === undefined || each.fingerprint256 === wanted);
+  const answers = await Promise.all(
+    group.map(async ({ service, server }) => {
+      if (server === undefined) return [];
+      const served = await servedCertificate(server);
+      const isStopped =
+        served === undefined && server.isPostgres === true && postmasterAtWork(member.dataDir) === undefined;
+      return isStopped ? [] : [{ service, served }];
+    }),
+  );
+  const silent = answers.flat().find(({ served }) => served === undefined);
+  return {
+    outdated: answers.flat().find(({ served }) => served !== undefined && served.fingerprint256 !== wanted)?.service,
+    unchecked: silent && `${silent.service} did not answer with TLS`,
+  };
 }

@@ -2,7 +2,7 @@
 import type { Member } from '../../../core/model/cluster.ts';
 import type { TaskRecord } from '../../../core/model/task.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
-import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
+import { callFeature, type FeatureCall, isUnsupported } from '../../../client/feature-client.ts';
 import { followTask } from '../../../ctl/follow-task.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
@@ -143,8 +143,12 @@ async function endInspections(command: Command, members: readonly Member[]): Pro
   const removed = members
     .filter((_, index) => answers[index]?.status === 'fulfilled' && answers[index].value.removed)
     .map(({ name }) => name);
-  const failure = answers.find((answer) => answer.status === 'rejected');
-  if (removed.length === 0 && failure !== undefined) throw failure.reason;
   const line = removed.length === 0 ? 'No copy is open for inspection.' : `Removed the copy on ${removed.join(', ')}.`;
+  // A member that has not answered may have a copy too. One that runs Patroni has none.
+  const failure = answers
+    .filter((answer) => answer.status === 'rejected')
+    .find(({ reason }) => removed.length === 0 || !isUnsupported(reason));
+  if (failure !== undefined && removed.length > 0) command.session.terminal.talk(line);
+  if (failure !== undefined) throw failure.reason;
   print(command, [line], { removed });
 }

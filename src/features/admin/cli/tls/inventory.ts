@@ -21,6 +21,8 @@ export interface Inventory {
   readonly reached: readonly ReachedMember[];
   /** The members that did not answer. */
   readonly missing: readonly string[];
+  /** The etcd servers that should have presented a certificate, and did not. */
+  readonly silentEtcd: readonly string[];
 }
 
 export async function readInventory(view: ClusterView, skip: readonly string[], session: Session): Promise<Inventory> {
@@ -34,8 +36,13 @@ export async function readInventory(view: ClusterView, skip: readonly string[], 
     session,
   );
   const entries = answers.flatMap((answer) => answer.entries);
+  const servers = await etcdEntries(view, session);
   return {
-    entries: withEtcdServers(entries, await etcdEntries(view, session)),
+    entries: withEtcdServers(
+      entries,
+      servers.filter((each) => typeof each !== 'string'),
+    ),
+    silentEtcd: servers.filter((each) => typeof each === 'string'),
     reached: answers.map(({ agent }) => agent),
     missing: [...silent, ...absentMembers(view)].filter((name) => !skip.includes(name)),
   };
@@ -61,40 +68,43 @@ export function daysLeft({ certificate }: Pick<Entry, 'certificate'>, now: Date)
   return summary && Math.floor((Date.parse(summary.expiresAt) - now.getTime()) / 86_400_000);
 }
 
-async function etcdEntries({ members }: ClusterView, session: Session): Promise<readonly Entry[]> {
+/** Has only the name of a server that does not present a certificate. */
+async function etcdEntries({ members }: ClusterView, session: Session): Promise<readonly (Entry | string)[]> {
   const material = readTls(session.etcd?.options.tls);
   const secureContext = material.kind === 'ok' ? material.context : undefined;
-  const found = ((await etcdHosts(session)) ?? []).map(async ({ name, clients, peers }) => {
-    const endpoint = clients.find(({ isTls }) => isTls);
-    if (endpoint === undefined) return [];
-    const served = await servedCertificate({ ...endpoint, secureContext });
-    if (served === undefined) session.terminal.talk(`Warning: cannot read the certificate of etcd member ${name}`);
-    const owner =
-      members.find((member) => member.name === name) ??
-      members.find((member) => hostsOfMember(member).includes(endpoint.host));
-    // The peer port may have a certificate of its own.
-    const covered = served === undefined ? [] : summaryOf(served).hosts;
-    const others = [...clients, ...peers].map(({ host }) => host).filter((host) => covered.includes(host));
-    const hosts = [...new Set([endpoint.host, ...others])];
-    const entry = {
-      owner: owner?.name ?? name,
-      agent: undefined,
-      services: ['etcd-server'],
-      certfile: '',
-      keyfile: '',
-      hosts,
-    };
-    const blocker = 'no member names its files in kornak.admin.etcd';
-    return served
-      ? [
-          {
-            ...entry,
-            blocker,
-            certificate: served.toString(),
-            defect: validityDefect(served, hosts, session.terminal.now()),
-          },
-        ]
-      : [];
-  });
+  const found = ((await etcdHosts(session)) ?? []).map(
+    async ({ name, clients, peers }): Promise<readonly (Entry | string)[]> => {
+      const endpoint = clients.find(({ isTls }) => isTls);
+      if (endpoint === undefined) return [];
+      const served = await servedCertificate({ ...endpoint, secureContext });
+      if (served === undefined) session.terminal.talk(`Warning: cannot read the certificate of etcd member ${name}`);
+      const owner =
+        members.find((member) => member.name === name) ??
+        members.find((member) => hostsOfMember(member).includes(endpoint.host));
+      // The peer port may have a certificate of its own.
+      const covered = served === undefined ? [] : summaryOf(served).hosts;
+      const others = [...clients, ...peers].map(({ host }) => host).filter((host) => covered.includes(host));
+      const hosts = [...new Set([endpoint.host, ...others])];
+      const entry = {
+        owner: owner?.name ?? name,
+        agent: undefined,
+        services: ['etcd-server'],
+        certfile: '',
+        keyfile: '',
+        hosts,
+      };
+      const blocker = 'no member names its files in kornak.admin.etcd';
+      return served
+        ? [
+            {
+              ...entry,
+              blocker,
+              certificate: served.toString(),
+              defect: validityDefect(served, hosts, session.terminal.now()),
+            },
+          ]
+        : [name];
+    },
+  );
   return (await Promise.all(found)).flat();
 }

@@ -13,12 +13,13 @@ const NAMES = ['host', 'services', 'issuer', 'expires', 'days_left', 'status'];
 export async function status(named: string | undefined, format: Format, session: Session): Promise<number> {
   const { terminal } = session;
   const { view } = await readExisting(namedCluster(named, session), session);
-  const { entries, reached, missing } = await readInventory(view, [], session);
+  const { entries, reached, missing, silentEtcd } = await readInventory(view, [], session);
   const now = terminal.now();
   const problemOf = (entry: Entry): string | undefined => {
     const isCaExpiring = Date.parse(entry.ca_expires_at ?? '') - now.getTime() < WARNING_DAYS * 86_400_000;
     if (entry.defect !== undefined || isCaExpiring) return entry.defect ?? 'its CA expires soon';
-    return (daysLeft(entry, now) ?? 0) < WARNING_DAYS ? 'it expires soon' : undefined;
+    if ((daysLeft(entry, now) ?? 0) < WARNING_DAYS) return 'it expires soon';
+    return entry.unchecked && `not checked: ${entry.unchecked}`;
   };
   const used = entries.map((entry) => {
     const [summary] = certificatesIn(entry.certificate).map(summaryOf);
@@ -31,7 +32,15 @@ export async function status(named: string | undefined, format: Format, session:
     );
     return services.length === 0 ? [] : [{ host: name, services, details: [], text: 'TLS is off' }];
   });
-  const unknown = missing.map((host) => ({ host, services: [], details: [], text: 'the member did not answer' }));
+  const unknown = [
+    ...missing.map((host) => ({ host, services: [], details: [], text: 'the member did not answer' })),
+    ...silentEtcd.map((host) => ({
+      host,
+      services: ['etcd-server'],
+      details: [],
+      text: 'not checked: etcd did not answer with TLS',
+    })),
+  ];
   const rows = [...used, ...unused, ...unknown]
     .toSorted((a, b) => a.host.localeCompare(b.host))
     .map(({ host, services, details, text }) => [
@@ -41,5 +50,5 @@ export async function status(named: string | undefined, format: Format, session:
       cell(text),
     ]);
   terminal.out(printedRows(format, { columns: COLUMNS.map((title) => ({ title })), names: NAMES, rows }));
-  return missing.length > 0 || entries.some((entry) => problemOf(entry) !== undefined) ? 1 : 0;
+  return unknown.length > 0 || entries.some((entry) => problemOf(entry) !== undefined) ? 1 : 0;
 }

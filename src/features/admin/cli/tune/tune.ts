@@ -11,7 +11,7 @@ import { warningText } from '../../../../ctl/output/code-lines.ts';
 import type { Warning } from '../../../../errors/problem.ts';
 import type { Format } from '../../../../ctl/output/format.ts';
 import { cell, printedRows } from '../../../../ctl/output/print-rows.ts';
-import type { Session } from '../../../../ctl/session.ts';
+import { refusedExit, type Session } from '../../../../ctl/session.ts';
 import { ADMIN_ERRORS } from '../../../../errors/features/admin.ts';
 import { ADMIN_API } from '../../api.ts';
 import type { Hardware } from '../../hardware.ts';
@@ -56,7 +56,8 @@ export async function tune(named: string | undefined, flags: TuneFlags, session:
     terminal.talk(warningText(warning));
   if (changes.length === 0) terminal.talk('Not changed: the dynamic configuration needs no change');
   else if (!flags.apply) terminal.talk(`Run this command with --apply to change ${changes.length} settings`);
-  if (!flags.apply || (changes.length > 0 && !(await write(cluster, changes, flags, session)))) return 0;
+  if (!flags.apply) return 0;
+  if (changes.length > 0 && !(await write(cluster, changes, flags, session))) return refusedExit(session);
   const isPending =
     view.members.some(({ data }) => data.pendingRestart) || changes.some(({ needsRestart }) => needsRestart);
   return isPending ? offerRestart(cluster, flags, session) : 0;
