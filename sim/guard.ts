@@ -1,7 +1,5 @@
-import type { PostmasterId } from '../src/core/model/local-postgres.ts';
-import type { CancelTimer } from '../src/ports/clock.ts';
 import type { Guard, GuardAnswer, GuardOrder, GuardState } from '../src/ports/guard.ts';
-import { killFenced, serverOf } from './database/adapter.ts';
+import { killFenced } from './database/adapter.ts';
 import type { PgHost, PgWorld } from './database/world.ts';
 import type { Agenda } from './time/agenda.ts';
 import type { Machine } from './time/machine.ts';
@@ -11,8 +9,6 @@ import { Process } from './time/process.ts';
 const KILL_MS = 4;
 /** After a thaw the guard is scheduled within this time. Backends may run first. */
 const AWAKE_MS = 5;
-/** A suspended postmaster is resumed after this long without a reminder. */
-const SILENT_MS = 1000;
 
 /** The guard process on one machine. It outlives the agent, and kills PostgreSQL at the deadline unless it is frozen. */
 export class GuardProgram {
@@ -24,7 +20,6 @@ export class GuardProgram {
   private order: GuardOrder | undefined;
   private firedTerm: number | undefined;
   private call = 0;
-  private cancelResumption: CancelTimer | undefined;
 
   private readonly awakeMs: number;
 
@@ -64,14 +59,6 @@ export class GuardProgram {
     const left = this.host.server?.process.alive === false ? 1 : 0;
     if (this.firedTerm !== undefined) return { kind: 'fired', term: this.firedTerm, left };
     return this.order === undefined ? { kind: 'disarmed' } : { kind: 'armed', order: this.order };
-  }
-
-  noteSuspended(postmaster: PostmasterId): void {
-    this.cancelResumption?.();
-    this.cancelResumption = this.process.after(SILENT_MS, () => {
-      const isDue = this.order !== undefined && this.process.machine.bootMs() >= this.order.deadlineMs;
-      if (!isDue && this.firedTerm === undefined) serverOf(this.host, postmaster)?.suspension.resume();
-    });
   }
 
   /** After being frozen or stopped, the guard checks its deadline first. */
@@ -130,11 +117,6 @@ export class GuardLine implements Guard {
 
   state(budgetMs: number): Promise<GuardAnswer> {
     return this.ask(budgetMs, (program) => program.state());
-  }
-
-  noteSuspended(postmaster: PostmasterId): void {
-    const program = this.program();
-    program.process.run(() => program.noteSuspended(postmaster));
   }
 
   private ask(budgetMs: number, act: (program: GuardProgram) => GuardState): Promise<GuardAnswer> {

@@ -244,7 +244,7 @@ export class SimPostgres implements Postgres {
   }
 }
 
-export function serverOf({ server }: PgHost, { pid }: PostmasterId): PgServer | undefined {
+function serverOf({ server }: PgHost, { pid }: PostmasterId): PgServer | undefined {
   return server?.id.pid === pid ? server : undefined;
 }
 

@@ -51,14 +51,6 @@ function stopIfRight(postmaster: WatchedPostmaster): void {
   if (!isRight()) signal(postmaster.pid, 'SIGCONT');
 }
 
-/** Returns whether this postmaster was stopped. */
-export function resumeIfRight(postmaster: WatchedPostmaster): boolean {
-  const entry = readProcess(postmaster.pid);
-  if (entry?.stopped !== true || !isSame(entry, postmaster)) return false;
-  signal(postmaster.pid, 'SIGCONT');
-  return true;
-}
-
 function isSame(entry: ProcessEntry, postmaster: WatchedPostmaster): boolean {
   return entry.pid === postmaster.pid && entry.startTicks === postmaster.startTicks && mayBeServer(entry);
 }

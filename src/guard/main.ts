@@ -10,7 +10,6 @@ import { ALREADY_RUNNING_EXIT_CODE } from './protocol.ts';
 import { openQuietLog } from './quiet-log.ts';
 import { SocketServer } from './socket-server.ts';
 import { leaveStandbySignal } from './standby-signal.ts';
-import { watchSuspension } from './suspension-watch.ts';
 import { openUptimeClock, uptimeStepMs } from './uptime-clock.ts';
 
 const aloneMsMax = 60_000;
@@ -43,10 +42,7 @@ function main(dataDir: string, stateDir: string): void {
     leaveStandbySignal,
     log,
   });
-  const server = new SocketServer(watch, dataDir, nowMs, {
-    exit: () => exitIfSafe(watch, dataDir),
-    suspended: watchSuspension(watch, log),
-  });
+  const server = new SocketServer(watch, dataDir, nowMs, () => exitIfSafe(watch, dataDir));
   surviveWhileArmed(watch, log);
   server.listen(
     stateDir,

@@ -6,8 +6,6 @@ export interface ProcessEntry {
   readonly startTicks: number;
   /** State Z or X: the process has already exited. */
   readonly dead: boolean;
-  /** A signal has stopped it. */
-  readonly stopped: boolean;
 }
 
 /** Shared by all reads. A buffer per /proc file would cost 64 KiB per process, and the guard must stay small. */
@@ -25,7 +23,6 @@ export function readProcess(pid: number): ProcessEntry | undefined {
     parentPid: Number(fields[1]),
     startTicks: Number(fields[19]),
     dead: state === 'Z' || state === 'X',
-    stopped: state === 'T',
   };
 }
 

@@ -24,8 +24,6 @@ export type WatchState =
 /** `exit` is answered only if it is refused. */
 export type Request = { readonly id: number } & (
   | { readonly op: 'arm'; readonly order: Order }
-  /** The agent keeps this postmaster suspended. */
-  | { readonly op: 'suspended'; readonly postmaster: WatchedPostmaster }
   | { readonly op: 'disarm' | 'state' | 'exit' }
 );
 
@@ -92,10 +90,6 @@ export function requestFrom(line: string): Request | undefined {
   if (fields === undefined || !isCount(fields['id'])) return undefined;
   const { id, op } = fields;
   if (op === 'disarm' || op === 'state' || op === 'exit') return { id, op };
-  if (op === 'suspended') {
-    const postmaster = postmasterFrom(fields['postmaster']);
-    return postmaster && { id, op, postmaster };
-  }
   const order = op === 'arm' ? orderFrom(fields['order']) : undefined;
   return order === undefined ? undefined : { id, op: 'arm', order };
 }

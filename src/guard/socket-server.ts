@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { DeadlineWatch } from './deadline-watch.ts';
 import { LineSplitter } from './line-splitter.ts';
 import { encodeMessage, requestFrom } from './protocol.ts';
-import type { Reply, Request, WatchedPostmaster } from './protocol.ts';
+import type { Reply, Request } from './protocol.ts';
 
 export const socketName = 'guard.sock';
 
@@ -24,12 +24,6 @@ export function openStateDir(stateDir: string): number {
 const connectionsMax = 8;
 const unsentBytesMax = 65_536;
 
-interface Handlers {
-  /** Ends the process, or returns why it must not. */
-  readonly exit: () => string;
-  readonly suspended: (postmaster: WatchedPostmaster) => void;
-}
-
 /** Serves the requests for one watch. The caller holds guard.lock, so an existing socket was left by a dead guard. */
 export class SocketServer {
   readonly #watch: DeadlineWatch;
@@ -37,10 +31,11 @@ export class SocketServer {
   readonly #connections = new Set<Socket>();
   #lastSeenMs: number;
   readonly #nowMs: () => number;
-  readonly #handlers: Handlers;
+  /** Ends the process, or returns why it must not. */
+  readonly #exit: () => string;
 
-  constructor(watch: DeadlineWatch, dataDir: string, nowMs: () => number, handlers: Handlers) {
-    this.#handlers = handlers;
+  constructor(watch: DeadlineWatch, dataDir: string, nowMs: () => number, exit: () => string) {
+    this.#exit = exit;
     this.#watch = watch;
     this.#dataDir = dataDir;
     this.#nowMs = nowMs;
@@ -96,8 +91,7 @@ export class SocketServer {
 
   #execute(request: Request): string | undefined {
     if (request.op === 'arm') return this.#watch.arm(request.order);
-    if (request.op === 'exit') return this.#handlers.exit();
-    if (request.op === 'suspended') this.#handlers.suspended(request.postmaster);
+    if (request.op === 'exit') return this.#exit();
     return request.op === 'disarm' ? this.#watch.disarm() : undefined;
   }
 }

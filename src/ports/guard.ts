@@ -26,6 +26,4 @@ export interface Guard {
   /** Only when PostgreSQL is down or runs as a standby. */
   disarm(budgetMs: number): Promise<GuardAnswer>;
   state(budgetMs: number): Promise<GuardAnswer>;
-  /** The guard resumes this postmaster unless the call is repeated within a second. A guard that an earlier release started ignores it. */
-  noteSuspended?(postmaster: PostmasterId): void;
 }

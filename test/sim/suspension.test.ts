@@ -7,7 +7,7 @@ import type { Mutant } from '../../sim/mutant/mutant.ts';
 import { advance } from '../../sim/run.ts';
 import { calmOptions } from './trace-script.ts';
 
-type Change = Pick<Mutant, 'decide' | 'guard'>;
+type Change = Pick<Mutant, 'decide' | 'store'>;
 
 const NEVER_SUSPENDS: Change = {
   decide: (decide) => (observation, memory) => {
@@ -22,10 +22,6 @@ const RESUMES_WITHOUT_RENEWAL: Change = {
     const isOverdue = lease.kind === 'held' && nowMs - suspendedSinceMs > 3_000;
     return decide(isOverdue ? { ...observation, lease: { ...lease, confirmedMs: nowMs } } : observation, memory);
   },
-};
-
-const GUARD_NEVER_RESUMES: Change = {
-  guard: (guard) => Object.assign(guard, { noteSuspended: () => undefined }),
 };
 
 class Scene {
@@ -56,25 +52,30 @@ class Scene {
   }
 }
 
+function waitingCommit({ host }: SimMember): { readonly cancel: () => void; readonly isAcknowledged: boolean } {
+  const commit = { cancel: () => cancel?.(), isAcknowledged: false };
+  const cancel = host.server?.commit(
+    100,
+    () => (commit.isAcknowledged = true),
+    () => undefined,
+  );
+  return commit;
+}
+
 async function isCanceledCommitAcknowledged(change?: Change, delayS = 0): Promise<boolean> {
   const scene = new Scene(change);
   const leader = await scene.leader();
   await scene.run(delayS);
   const heal = scene.cut([leader]);
-  let isAcknowledged = false;
-  const cancel = leader.host.server?.commit(
-    100,
-    () => (isAcknowledged = true),
-    () => undefined,
-  );
+  const commit = waitingCommit(leader);
   await scene.run(2.5);
-  cancel?.();
+  commit.cancel();
   await scene.run(4);
   expect(scene.cluster.leader()).not.toBe(leader);
   heal();
   await scene.run(5);
   expect(scene.cluster.checker.violation).toBeUndefined();
-  return isAcknowledged;
+  return commit.isAcknowledged;
 }
 
 test('a replaced primary acknowledges no commit that is canceled 2.5 s after the cut', async () => {
@@ -87,27 +88,30 @@ test.each([0.3, 0.6, 0.9])('nor does it if the cut comes %d s later in the cycle
   expect(await isCanceledCommitAcknowledged({}, delayS)).toBe(false);
 });
 
-async function survivesOutage(killsAgent: boolean, change?: Change): Promise<boolean> {
-  const scene = new Scene(change);
+test('a suspension that outlasts health_timeout is not taken for a hang', async () => {
+  const scene = new Scene();
   const leader = await scene.leader();
   const { server } = leader.host;
   const heal = scene.cut(scene.cluster.members);
-  await scene.run(6);
+  await scene.run(8);
   expect(server?.suspension.sinceMs).toBeDefined();
-  if (killsAgent) leader.agent?.process.kill();
-  await scene.run(2);
   heal();
   await scene.run(6);
-  return (
-    scene.cluster.leader() === leader && server?.process.alive === true && server.unresponsiveSinceMs === undefined
-  );
-}
-
-test('a suspension that outlasts health_timeout is not taken for a hang', async () => {
-  expect(await survivesOutage(false)).toBe(true);
+  expect(scene.cluster.leader()).toBe(leader);
+  expect([server?.process.alive, server?.unresponsiveSinceMs]).toEqual([true, undefined]);
 });
 
-test('the guard resumes the postmaster of a dead agent, so that the standbys do not replace it', async () => {
-  expect(await survivesOutage(true)).toBe(true);
-  expect(await survivesOutage(true, GUARD_NEVER_RESUMES)).toBe(false);
+test('a replaced primary acknowledges no canceled commit after its agent has died', async () => {
+  const scene = new Scene();
+  const leader = await scene.leader();
+  const { server } = leader.host;
+  scene.cut([leader]);
+  const commit = waitingCommit(leader);
+  await scene.run(3);
+  commit.cancel();
+  await scene.run(3);
+  expect(scene.cluster.leader()).not.toBe(leader);
+  leader.agent?.process.kill();
+  await scene.run(30);
+  expect([commit.isAcknowledged, server?.process.alive]).toEqual([false, false]);
 });

@@ -2,7 +2,6 @@ import { closeSync } from 'node:fs';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { AGENT_ERRORS } from '../../errors/agent.ts';
 import { problemFields } from '../../errors/problem.ts';
 import { LineSplitter } from '../../guard/line-splitter.ts';
@@ -14,10 +13,7 @@ import { afterReading, patienceOf } from '../../system/after-reading.ts';
 import { startGuard } from './start-guard.ts';
 import type { GuardPlace } from './start-guard.ts';
 
-type Command =
-  | { readonly op: 'arm'; readonly order: GuardOrder }
-  | { readonly op: 'suspended'; readonly postmaster: PostmasterId }
-  | { readonly op: 'disarm' | 'state' };
+type Command = { readonly op: 'arm'; readonly order: GuardOrder } | { readonly op: 'disarm' | 'state' };
 type ErrorReporter = (text: string, level: 'WARNING' | 'ERROR', fields?: Readonly<Record<string, unknown>>) => void;
 
 /** Without a program, the client only talks to a guard that is already running. */
@@ -28,7 +24,6 @@ const connectAgainMs = 20;
 const startAgainMs = 2_000;
 /** Time allowed to start a new guard and arm it with the order of the one that died. */
 const successorMs = 5_000;
-const reminderMs = 200;
 const unsentBytesMax = 16_384;
 
 /** Talks to the guard of this data directory over one connection, and starts a guard if none responds. */
@@ -66,10 +61,6 @@ export class GuardClient implements Guard {
 
   state(budgetMs: number): Promise<GuardAnswer> {
     return this.#ask({ op: 'state' }, budgetMs);
-  }
-
-  noteSuspended({ pid, startTicks }: PostmasterId): void {
-    void this.#ask({ op: 'suspended', postmaster: { pid, startTicks } }, reminderMs);
   }
 
   /** Closes the connection. The guard keeps running. */

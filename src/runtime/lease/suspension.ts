@@ -1,15 +1,10 @@
 // Keeps the postmaster of a cut-off primary suspended, and keeps its silence from counting as a hang.
 import type { LocalPostgres, PostmasterId } from '../../core/model/local-postgres.ts';
-import type { CancelTimer, Clock } from '../../ports/clock.ts';
-import type { Guard } from '../../ports/guard.ts';
+import type { Clock } from '../../ports/clock.ts';
 import type { Postgres } from '../../ports/postgres.ts';
-
-/** The guard resumes the postmaster after a second without a reminder. */
-const REMIND_MS = 200;
 
 interface SuspensionParts {
   readonly postgres: Pick<Postgres, 'suspension'>;
-  readonly guard: Pick<Guard, 'noteSuspended'>;
   readonly clock: Clock;
 }
 
@@ -18,7 +13,6 @@ export class Suspension {
   private current: { readonly postmaster: PostmasterId; readonly sinceMs: number } | undefined;
   private resumedMs: number | undefined;
   private hasLooked = false;
-  private cancelTimer: CancelTimer | undefined;
 
   constructor(parts: SuspensionParts) {
     this.parts = parts;
@@ -29,9 +23,8 @@ export class Suspension {
   }
 
   begin(postmaster: PostmasterId): void {
-    this.stop();
     this.current = { postmaster, sinceMs: this.parts.clock.bootMs() };
-    this.hold(postmaster);
+    this.parts.postgres.suspension?.suspend(postmaster);
   }
 
   resume(): void {
@@ -41,9 +34,8 @@ export class Suspension {
     this.stop();
   }
 
-  /** Leaves the postmaster to the guard and the next agent. */
+  /** The postmaster stays suspended until the next agent resumes it, or the guard kills it at the deadline. */
   stop(): void {
-    this.cancelTimer?.();
     this.current = undefined;
   }
 
@@ -68,13 +60,5 @@ export class Suspension {
     const isInherited = !this.hasLooked && postmaster && this.parts.postgres.suspension?.isSuspended(postmaster);
     this.hasLooked = true;
     if (isInherited === true && postmaster !== undefined) this.begin(postmaster);
-  }
-
-  /** The signal is repeated, because the guard may have resumed the postmaster while this agent was stalled. */
-  private hold(postmaster: PostmasterId): void {
-    const { postgres, guard, clock } = this.parts;
-    guard.noteSuspended?.(postmaster);
-    postgres.suspension?.suspend(postmaster);
-    this.cancelTimer = clock.after(REMIND_MS, () => this.hold(postmaster));
   }
 }

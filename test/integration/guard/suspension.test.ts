@@ -1,6 +1,11 @@
+import { once } from 'node:events';
+import { closeSync } from 'node:fs';
+import { connect } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { readProcess } from '../../../src/guard/process-table.ts';
-import { GuardRig, kill, until } from './guard-rig.ts';
+import type { PostmasterId } from '../../../src/core/model/local-postgres.ts';
+import { openStateDir, shortSocketPath } from '../../../src/guard/socket-server.ts';
+import { readProcess } from '../../../src/system/process-table.ts';
+import { bootMs, GuardRig, kill, until } from './guard-rig.ts';
 
 let rig: GuardRig;
 beforeEach(async () => {
@@ -10,23 +15,25 @@ beforeEach(async () => {
 });
 afterEach(() => rig.dispose());
 
-test('the guard resumes a suspended postmaster when the reminders end, and stays armed', async () => {
-  const postmaster = await rig.startTree();
-  await rig.armedFor(rig.order(postmaster, 60_000));
-  kill(postmaster.pid, 'SIGSTOP');
-  rig.client.noteSuspended(postmaster);
-  await until(() => rig.log.includes('resumed the postmaster') || undefined);
-  expect(readProcess(postmaster.pid)).toMatchObject({ stopped: false, dead: false });
-  expect(await rig.client.state(5_000)).toMatchObject({ state: { kind: 'armed' } });
-});
+/** A 0.13.0 agent sends this during a suspension, and its own guard resumed the postmaster a second after the last one. */
+async function remind(postmaster: PostmasterId): Promise<void> {
+  const stateDirFd = openStateDir(rig.stateDir);
+  const socket = connect(shortSocketPath(stateDirFd));
+  socket.end(`${JSON.stringify({ id: 1, op: 'suspended', postmaster })}\n`);
+  await once(socket.resume(), 'close');
+  closeSync(stateDirFd);
+}
 
-test('at the deadline, the guard kills a suspended postmaster without resuming it', async () => {
+test('a suspended postmaster stays so until the guard kills it, even after a reminder from an older agent', async () => {
   const postmaster = await rig.startTree();
+  const stateNow = (): string | undefined => readProcess(postmaster.pid)?.state;
   kill(postmaster.pid, 'SIGSTOP');
-  const order = rig.order(postmaster, 900);
-  rig.client.noteSuspended(postmaster);
-  await rig.client.arm(order, 5_000);
+  await until(() => stateNow() === 'T' || undefined);
+  const order = rig.order(postmaster, 2_000);
+  await rig.armedFor(order);
+  await remind(postmaster);
+  await until(() => stateNow() !== 'T' || undefined);
+  expect(bootMs()).toBeGreaterThan(order.deadlineMs - 100);
   await rig.fired();
   expect(rig.working()).toBe(0);
-  expect(rig.log).not.toContain('resumed');
 });

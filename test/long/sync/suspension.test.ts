@@ -176,7 +176,8 @@ situation('the agent stalls during the suspension, until after the network is ba
     await sleep(4_000);
     primary.signal('SIGCONT');
   });
-  expect(outcome).toEqual(UNHARMED);
+  // The standby finds both the agent and the postmaster silent, and may take over.
+  expect(outcome).toMatchObject({ wasSuspended: true, lost: 0 });
 });
 
 situation('the agent is killed during the suspension, and started after the network is back', async () => {
@@ -185,7 +186,7 @@ situation('the agent is killed during the suspension, and started after the netw
     await sleep(3_000);
     primary.start();
   });
-  expect(outcome).toEqual(UNHARMED);
+  expect(outcome).toMatchObject({ wasSuspended: true, lost: 0 });
 });
 
 situation('the agent is asked to shut down during the suspension', async () => {
@@ -204,7 +205,7 @@ situation('the guard is killed during the suspension', async () => {
   expect(outcome).toEqual(UNHARMED);
 });
 
-/** Like an upgrade in place: the guard of 0.12.0 keeps running beside the new agent. */
+/** Like an upgrade in place: the guard of 0.13.0 keeps running beside the new agent. */
 async function useOlderGuard(): Promise<void> {
   const primary = await readyPrimary();
   const restartAs = async (next: typeof product): Promise<void> => {
@@ -213,7 +214,7 @@ async function useOlderGuard(): Promise<void> {
     primary.start();
     await until('the agent leads', async () => (await primary.api('/primary').catch(() => undefined))?.status === 200);
   };
-  await restartAs(kornakAt(await buildRelease('0.12.0')));
+  await restartAs(kornakAt(await buildRelease('0.13.0')));
   const newer = await primary.guardPid();
   process.kill(Number(newer), 'SIGKILL');
   await until('the older guard runs', async () => ![newer, undefined].includes(await primary.guardPid()));
@@ -221,8 +222,8 @@ async function useOlderGuard(): Promise<void> {
   await restartAs(tested);
 }
 
-test.skipIf(isSkipped || !historyHasRelease('0.12.0'))(
-  'an older guard resumes nothing, so the next agent resumes the postmaster that it finds',
+test.skipIf(isSkipped || !historyHasRelease('0.13.0'))(
+  'beside an older guard, the next agent resumes the postmaster that it finds',
   async () => {
     await useOlderGuard();
     const outcome = await outcomeOf((primary) =>

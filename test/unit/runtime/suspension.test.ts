@@ -5,19 +5,17 @@ import { primary } from '../../support/core-builders.ts';
 import { FakeClock } from '../../support/runtime-ports.ts';
 
 const { postmaster } = primary();
-let clock, isStopped, reminders, suspension;
+let clock, isStopped, suspension;
 
 beforeEach(() => {
   clock = new FakeClock();
   isStopped = false;
-  reminders = 0;
   const signals = {
     suspend: () => (isStopped = true),
     resume: () => (isStopped = false),
     isSuspended: () => isStopped,
   };
-  const guard = { noteSuspended: () => (reminders += 1) };
-  suspension = new Suspension({ postgres: { suspension: signals }, guard, clock });
+  suspension = new Suspension({ postgres: { suspension: signals }, clock });
 });
 
 function silentSince(silentSinceMs) {
@@ -36,18 +34,10 @@ test('silence counts only from the end of a suspension', async () => {
   expect([isStopped, silentSince(beganMs)]).toEqual([false, beganMs + 8_000]);
 });
 
-test('a postmaster that the guard has resumed is suspended again', async () => {
-  suspension.begin(postmaster);
-  isStopped = false;
-  await clock.advance(250);
-  expect([isStopped, reminders]).toEqual([true, 2]);
-});
-
-test('a suspension ends with its postmaster', async () => {
+test('a suspension ends with its postmaster', () => {
   suspension.begin(postmaster);
   suspension.review({ ...primary(), postmaster: undefined });
-  await clock.advance(1_000);
-  expect([suspension.sinceMs(), reminders]).toEqual([undefined, 1]);
+  expect(suspension.sinceMs()).toBeUndefined();
 });
 
 test('a new agent takes over a stopped postmaster', () => {
