@@ -102,6 +102,7 @@ export interface InitialState {
   readonly configPaths: readonly string[];
   /** Written to etcd if it has no dynamic configuration. */
   readonly initialConfig: SettingMap;
+  readonly hasKeptConfig: boolean;
   readonly store: EtcdStore;
   readonly clock: Clock;
   readonly place: Place;
@@ -110,7 +111,7 @@ export interface InitialState {
 }
 
 export function compose(initial: InitialState, owner: Owner): Agent {
-  const { live, store, clock, place, log } = initial;
+  const { live, store, clock, place, log, initialConfig, hasKeptConfig } = initial;
   const around = { ...place, clock, served: new ServedAddress(), log: log.of('postgresql') };
   const tried = new TriedSettings(live, around, log.of('config'));
   const wake = (): void => runtime.wake('settings were tested');
@@ -130,7 +131,7 @@ export function compose(initial: InitialState, owner: Owner): Agent {
   const features = composeFeatures({ ...initial, postgres, log: log.of('features') }, () => runtime.runtimeApi);
   const hold: ClientHold = clientHoldOf(initial, features, () => runtime.standBack());
   const runtime: Runtime = createRuntime(ports, {
-    self: selfOf(live, gate, { initialConfig: initial.initialConfig, ...place.takeover }, features),
+    self: selfOf(live, gate, { initialConfig, hasKeptConfig, ...place.takeover }, features),
     keys: keysBelow(live.now.storePrefix),
     decide,
     reviewConfig: unusedDynamicKeys,

@@ -6,6 +6,7 @@ import type { Finding } from '../config/finding.ts';
 import type { LocalConfig } from '../config/local-config.ts';
 import { READ_AT_START } from '../config/settings/catalog.ts';
 import { postgresqlOf } from '../config/sources/with-shared.ts';
+import { decodeDynamicConfig } from '../core/settings/dynamic-config.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
 import { readSharedConfig } from '../postgres/access/conf/shared-config-file.ts';
 import type { AgentLog } from './log/agent-log.ts';
@@ -34,6 +35,7 @@ export async function run(paths: readonly string[], loaded: LoadedConfig, starte
   await awaitDataVolume(config, log);
   const kept = await readSharedConfig({ ...config.postgresql, stateDir: stateDirOf(config) }).catch(() => undefined);
   const initialConfig = kept ?? config.bootstrap?.dcs ?? {};
+  const hasKeptConfig = !decodeDynamicConfig(kept).rejected;
   // A restarted agent may have a lease to renew, so it waits for etcd here only for settings that are read once at startup.
   const mayBeStale =
     kept === undefined || Object.keys(postgresqlOf(kept)).some((key) => READ_AT_START.includes(`postgresql.${key}`));
@@ -58,7 +60,7 @@ export async function run(paths: readonly string[], loaded: LoadedConfig, starte
   const who = `member ${config.name} of ${config.scope}, data directory ${place.dataDir}`;
   log.log('INFO', `kornak ${ownVersion()}: ${who}`);
   const configPaths = paths.filter(existsSync).map((path) => resolve(path));
-  return await live({ ...started, configPaths, live: inEffect, initialConfig, place });
+  return await live({ ...started, configPaths, live: inEffect, initialConfig, hasKeptConfig, place });
 }
 
 /** A program that /config names and this host lacks does not prevent the start. It is reported later. */

@@ -79,6 +79,12 @@ export const HA_ERRORS = {
       'cannot fail over: the /failsafe key in etcd is invalid, and {lastLeader} may still be the primary in failsafe mode',
     hint: 'start {lastLeader}, or make sure that it is down and delete the /failsafe key',
   }),
+  noAcceptedConfig: defineError({
+    code: 'KN7106',
+    message:
+      '/config is invalid, and this member has no valid earlier version; it will not acquire the leader lock, and shows the tag nofailover as a replica',
+    hint: 'correct the value that KN6003 names with "kornakctl edit-config", which needs no leader',
+  }),
 
   twoPrimariesInPause: defineError({
     code: 'KN7201',

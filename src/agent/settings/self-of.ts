@@ -9,7 +9,7 @@ import { viewOf } from './view-of.ts';
 export function selfOf(
   live: LiveConfig,
   gate: SettingsGate,
-  found: Pick<Self, 'initialConfig' | 'unmanagedPid' | 'isFromPatroni'>,
+  found: Pick<Self, 'initialConfig' | 'hasKeptConfig' | 'unmanagedPid' | 'isFromPatroni'>,
   features: { readonly failure: string | undefined },
 ): Self {
   // Read once, because an update replaces the package's files while this agent still runs.

@@ -33,8 +33,13 @@ export function settingsKeeper(
     },
     (error) => logProblem(log, 'WARNING', AGENT_ERRORS.settingsNotSaved({ detail: reasonOf(error) })),
   );
-  return ({ observation: { postgres, cluster, job } }) => {
-    if (postgres.sql.kind !== 'seen' || job !== undefined || known(cluster)?.config.value === undefined) return;
+  let hasSeenValid = false;
+  return ({ observation: { postgres, cluster, job, self } }) => {
+    const { value, raw } = known(cluster)?.config ?? {};
+    hasSeenValid ||= value !== undefined;
+    // A clone removes the file. If /config is rejected at that time, the next agent needs the last valid version.
+    const hasValid = raw !== undefined && (hasSeenValid || self.hasKeptConfig === true);
+    if (postgres.sql.kind !== 'seen' || job !== undefined || !hasValid) return;
     const now = [live.sources.shared, tried.accepted, tried.refusals, postgres.sql.value.startedAt];
     if (now.some((each, index) => each !== kept[index])) write();
     kept = now;

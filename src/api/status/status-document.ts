@@ -95,6 +95,12 @@ function settingsTrouble(status: SettingsStatus | undefined): unknown {
   return settingsFields(status);
 }
 
+/** A member without a valid configuration publishes `nofailover`. Patroni and the election go by this response. */
+function shownTags({ self }: Observation, member: Situation['member']): unknown {
+  const tags = member?.tags?.['nofailover'] === true ? { ...self.tags, nofailover: true } : self.tags;
+  return Object.keys(tags).length === 0 ? undefined : forAnyone(tags);
+}
+
 function clusterFields({
   observation,
   view,
@@ -110,7 +116,7 @@ function clusterFields({
     failsafe_mode_is_active: isFailsafe ? true : undefined,
     dcs_last_seen: storeSeenAtS,
     site: self.site,
-    tags: Object.keys(self.tags).length === 0 ? undefined : forAnyone(self.tags),
+    tags: shownTags(observation, member),
     database_system_identifier: postgres.data.kind === 'cluster' ? postgres.data.control.systemId : undefined,
     pending_restart: member?.pendingRestart,
     pending_restart_reason: restartReasonForAnyone(member?.pendingRestartReason),

@@ -108,6 +108,17 @@ function suspended(view: ClusterView, candidate: string | undefined): NoPrimary 
   };
 }
 
+/** A member without a valid version of /config shows the tag `nofailover`. */
+function rejectedConfig({ config, members, nonsense }: ClusterView): NoPrimary | undefined {
+  const mistake = nonsense.find(({ key }) => key.endsWith('/config'));
+  if (mistake === undefined || config.raw === undefined || !members.some(({ data }) => isNeverLeader(data.tags)))
+    return undefined;
+  return {
+    reason: `/config is invalid (${mistake.why}), and a member without a valid earlier version may not be promoted`,
+    hint: 'correct it with "kornakctl edit-config"',
+  };
+}
+
 /** The member that loses least if an operator overrides the rules. Undefined if even a manual failover has no candidate. */
 function mostAdvanced(view: ClusterView, field: readonly Contender[]): string | undefined {
   const possible = field.flatMap(({ name, position }) => {
@@ -138,6 +149,8 @@ function noCandidate(view: ClusterView, field: readonly Contender[], fallback: s
   const start = `start ${view.term.value?.name ?? 'the last leader'}`;
   if (field.length === 0)
     return { reason: 'no agent is running', hint: `${start} and the other members, then ${RECOVER}` };
+  const rejected = rejectedConfig(view);
+  if (rejected !== undefined) return rejected;
   const bars = field.map(({ name, bars: [first] }) => `${name}: ${first}`);
   const reason = `no member may be promoted (${bars.join('; ')})`;
   if (fallback !== undefined && reportsLostData(fallback, view))

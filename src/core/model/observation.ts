@@ -59,6 +59,8 @@ export interface Self {
   readonly overrides: LocalOverrides;
   /** The initial dynamic configuration (bootstrap.dcs), which the first leader writes to /config. */
   readonly initialConfig: Readonly<Record<string, unknown>>;
+  /** `initialConfig` is a valid copy of /config from the data directory instead. */
+  readonly hasKeptConfig?: boolean;
 }
 
 /** The leader lease as the lease keeper holds it. Deadlines are boot-clock times already shortened by the margin. */

@@ -104,9 +104,23 @@ function recoveryIn(
   return isDemotedForSwitch(view) ? {} : recoveryOf(config.standbyCluster, held !== undefined);
 }
 
-export function makeContext(obs: Observation, mem: Memory): Context {
+function lastShared({ self }: Observation, { rejectedConfig, lastConfig }: Memory): DynamicConfig {
+  return rejectedConfig?.inEffect ?? lastConfig ?? decodeDynamicConfig(self.initialConfig).config;
+}
+
+/**
+ * A member without any valid configuration gets the tag `nofailover`. Every release, and Patroni, then knows not to hand over to it,
+ * and prefers another synchronous standby. A running primary keeps its role.
+ */
+function withConfigBar(obs: Observation, mem: Memory): Observation {
+  if (mem.rejectedConfig?.barsLock !== true || obs.lease.kind === 'held' || mayWrite(obs, mem)) return obs;
+  return { ...obs, self: { ...obs.self, tags: { ...obs.self.tags, nofailover: true } } };
+}
+
+export function makeContext(observed: Observation, mem: Memory): Context {
+  const obs = withConfigBar(observed, mem);
   const view = withLeaderSeen(known(obs.cluster), mem);
-  const shared = view?.config.value ?? mem.lastConfig ?? decodeDynamicConfig(obs.self.initialConfig).config;
+  const shared = view?.config.value ?? lastShared(obs, mem);
   const sql = known(obs.postgres.sql);
   const topology = topologyOf(obs, mem, view);
   const config = effectiveConfig(shared, obs.self.overrides);

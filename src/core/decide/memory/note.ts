@@ -10,6 +10,7 @@ import { known } from '../../model/seen.ts';
 import { memberSlotsSeen } from '../../slots/member-slots-seen.ts';
 import { isSlotStep } from '../../slots/plan-slots.ts';
 import { LIMITS } from '../context/limits.ts';
+import { noteConfig } from './note-config.ts';
 import { noteCrash } from './note-crash.ts';
 import { type Noted, noteEnded } from './note-ended.ts';
 import { failsafeSeen, votingStandbys } from './note-failsafe.ts';
@@ -180,7 +181,6 @@ function noteView(mem: Memory, obs: Observation): Memory {
   return revised(mem, {
     silentSinceMs: undefined,
     slots: slotsNow(mem, obs, view),
-    lastConfig: view.config.value ?? mem.lastConfig,
     votingStandbys: votingStandbys(mem, view),
     failsafe: failsafeSeen(mem, view, obs),
     candidateSinceMs: view.leader !== undefined ? undefined : (mem.candidateSinceMs ?? obs.nowMs),
@@ -202,6 +202,10 @@ function noteFencing(mem: Memory, obs: Observation): Memory {
 export function note(obs: Observation, before: Memory): Noted {
   const job = noteEnded(before, obs);
   const server = noteCrash(noteSyncNames(noteServer(job.memory, obs), obs), obs);
-  const health = noteHealth(noteRestarts(noteView(noteLease(noteFencing(server, obs), obs), obs), obs), obs);
-  return { memory: noteWal(noteHealing(health.memory, obs), obs), events: [...job.events, ...health.events] };
+  const config = noteConfig(noteView(noteLease(noteFencing(server, obs), obs), obs), obs);
+  const health = noteHealth(noteRestarts(config.memory, obs), obs);
+  return {
+    memory: noteWal(noteHealing(health.memory, obs), obs),
+    events: [...job.events, ...config.events, ...health.events],
+  };
 }

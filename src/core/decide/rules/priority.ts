@@ -307,6 +307,7 @@ export const RULES: readonly Rule[] = [
   rule('V30', 'vote: publish the final WAL position', vote.publishVote),
 
   // 4. Stop here if this member is barred from leading.
+  rule('V34', 'stay a replica without a valid configuration', barred.requireConfig),
   rule('V35', 'stay a replica because of the nofailover tag', barred.obeyNofailover),
   rule('V37', 'stay a replica: the data predates a restore', restore.stayReplica),
   rule('V38', 'stay a replica without the last WAL of the former primary cluster', clusterSwitch.stayReplica),

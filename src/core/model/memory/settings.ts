@@ -12,10 +12,18 @@ export interface SettingsTest {
   readonly endedMs: number | undefined;
 }
 
+export interface RejectedConfig {
+  /** This member has never had a valid version, so it does not acquire the leader lock. */
+  readonly barsLock: boolean;
+  readonly inEffect: DynamicConfig;
+}
+
 /** The configuration, and how much of it PostgreSQL has applied. */
 export interface SettingsMemory {
   /** The last valid /config. It stays in effect while the key is absent or invalid. */
   readonly lastConfig: DynamicConfig | undefined;
+  /** Set while /config is invalid. */
+  readonly rejectedConfig: RejectedConfig | undefined;
   /** Revision of /config that was last applied to the server. */
   readonly appliedConfig: number | undefined;
   /** Revision of the local file that was applied with it. */
@@ -38,6 +46,7 @@ export interface SettingsMemory {
 
 export const INITIAL_SETTINGS_MEMORY: SettingsMemory = {
   lastConfig: undefined,
+  rejectedConfig: undefined,
   appliedConfig: undefined,
   appliedLocal: undefined,
   appliedFeedback: false,

@@ -6,10 +6,16 @@ import type { ClusterView } from '../../../model/cluster.ts';
 import { isNeverLeader } from '../../../model/tags.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
-import type { Ruling } from '../../context/ruling.ts';
+import { asError, type Ruling } from '../../context/ruling.ts';
 import { failsafeListed, wasKornakTerm } from '../../questions/election/grants.ts';
 import { vacant } from '../../questions/election/vacant.ts';
 import { isSystemId } from '../../questions/server/system-id.ts';
+
+/** Rule V34. With the defaults or `bootstrap.dcs`, it would lead without the protections that /config asks for. */
+export function requireConfig(ctx: Context): Ruling | undefined {
+  if (vacant(ctx) === undefined || ctx.mem.rejectedConfig?.barsLock !== true) return undefined;
+  return { ...asError(HA_ERRORS.noAcceptedConfig()), wakeInMs: LIMITS.primaryQuietMs };
+}
 
 /** Rule V35. The text is Patroni's. The member still votes, because the WAL that it has matters to the election. */
 export function obeyNofailover(ctx: Context): Ruling | undefined {
