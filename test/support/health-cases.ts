@@ -127,6 +127,7 @@ function measured(name: string, change: MemberChange): MemberSnapshot {
     wal: wal(4),
     has_imports: false,
     has_temp_file_limit: true,
+    listed_senders: [{ name: 'b', pid: 70, client_addr: '10.0.0.2', slot: 'b' }],
     ...change.postgres,
   };
   const facts: MemberFacts = {
@@ -391,6 +392,9 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   no_replica_streaming: { config: { synchronous_mode: false }, b: BROKEN, c: BROKEN },
   no_sync_standby: { a: { status: { replication: [] } } },
   sync_degraded: { config: { synchronous_node_count: 2 } },
+  standby_name_reused: {
+    a: { postgres: { listed_senders: [{ name: 'b', pid: 71, client_addr: '10.0.0.9', slot: null }] } },
+  },
   replica_lagging: { c: { key: { xlogLocation: at(1) }, status: { xlog: { replayed_location: 1 } } } },
   replay_paused: { c: { status: { xlog: { replayed_location: 1e9, paused: true } } } },
   volume_missing: { c: publishes({ unfit: 'failing', concerns: [{ kind: 'volume', detail: '/big is missing' }] }) },

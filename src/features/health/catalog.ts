@@ -36,6 +36,7 @@ import { SECURITY_CONDITIONS } from './conditions/security.ts';
 import { SESSION_CONDITIONS } from './conditions/sessions.ts';
 import { SET_ASIDE_CONDITIONS } from './conditions/set-aside.ts';
 import { SITE_CONDITIONS } from './conditions/sites.ts';
+import { STANDBY_NAME_CONDITIONS } from './conditions/standby-names.ts';
 import { STORAGE_CONDITIONS } from './conditions/storage.ts';
 import { SUBSCRIPTION_CONDITIONS } from './conditions/subscriptions.ts';
 import { SUPPORT_CONDITIONS } from './conditions/support.ts';
@@ -59,6 +60,7 @@ const DECLARED = {
   ...SUSPENDED_WORK_CONDITIONS,
   ...NAME_CONDITIONS,
   ...REPLICATION_CONDITIONS,
+  ...STANDBY_NAME_CONDITIONS,
   ...RELEASE_CONDITIONS,
   ...CANDIDATE_CONDITIONS,
   ...FITNESS_CONDITIONS,

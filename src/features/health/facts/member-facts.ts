@@ -135,6 +135,12 @@ const POSTGRES_FACTS = z.object({
   /** Whether it is a primary with an import that has not been cleaned up. */
   has_imports: z.boolean(),
   has_temp_file_limit: z.boolean(),
+  /** The connections that `synchronous_standby_names` matches, and that report flushed WAL. */
+  listed_senders: z
+    .array(
+      z.object({ name: z.string(), pid: z.number(), client_addr: z.string().nullable(), slot: z.string().nullable() }),
+    )
+    .optional(),
   /** The TLS files that the server uses, by parameter name. */
   tls_files: z.record(z.string(), z.string()),
 });

@@ -26,6 +26,11 @@ export const REPLICATION = `
     ${seconds('replay_lag')} as replay_lag_seconds
   from pg_stat_replication where pid <> pg_backend_pid() order by application_name`;
 
+const LISTED_SENDERS = `
+  select application_name as name, pid, host(client_addr) as client_addr, slot_name as slot
+  from pg_stat_replication left join pg_replication_slots on active_pid = pid
+  where sync_priority > 0 and state = 'streaming' order by pid`;
+
 export const RECEIVER = `
   select status, sender_host, sender_port, slot_name,
     ${bytesBehind('pg_last_wal_replay_lsn()')} as unreplayed_bytes,
@@ -67,6 +72,7 @@ const FACTS = `
     not pg_is_in_recovery() and ${HAS_IMPORTS} as has_imports,
     current_setting('temp_file_limit') <> '-1' as has_temp_file_limit,
     ${jsonRows(REPLICATION)} as replication,
+    ${jsonRows(LISTED_SENDERS)} as listed_senders,
     ${jsonRows(RECEIVER)} -> 0 as receiver,
     ${jsonRows(SLOTS)} as slots,
     ${jsonRows(ARCHIVER)} -> 0 as archiver,
