@@ -40,7 +40,10 @@ test('members lead only with a valid version, which edit-config can restore with
   await cluster.synchronous(2, START_MS_MAX);
   expect(await waitsFor(leader)).toMatch(/^ANY 1/);
 
-  for (const member of [...cluster.others(leader), leader]) await member.shutDown();
+  for (const member of [...cluster.others(leader), leader]) {
+    member.signal('SIGTERM');
+    await member.exited(START_MS_MAX);
+  }
   await Promise.all(cluster.members.map(removeCopy));
   cluster.startAll();
   await everyoneLogs(cluster, 'rule=V34');
