@@ -22,7 +22,7 @@ export const WAYS: readonly ShopWay[] = ['Local proxy', 'Local proxy, pooled'];
 const DASHBOARD = 'dashboard: { users: { admin: { role: operator, password: { secret: admin.hash } } } }';
 const FIRST_BACKUP_MS = 180_000;
 const VOLUME_MB = 4_096;
-/** As large as the packets that a kernel hands to a network card. With Ethernet's size, a rewind mostly waits for the lab's switch. */
+/** As large as the packets that a kernel hands to a network card. With Ethernet's size, the lab's switch carries a third as much. */
 const MTU = 60_000;
 
 export interface Subject {
