@@ -62,18 +62,25 @@ describe('the job that stops the WAL receiver', () => {
   });
 });
 
-test("a switchover's candidate also names the spare replica, which saves a reload before the promotion", () => {
-  const kornak = { protocol: 1, can: [] };
-  const members = [
-    member('a', { kornak }),
-    member('b', { role: 'primary', state: 'stopping', kornak }),
-    member('c', { kornak }),
-  ];
-  const failover = { value: { leader: 'b', candidate: 'a' }, revision: 60 };
-  const decision = decided({ leader: leaderKey('b'), members, failover });
-  expect(decision.rule).toBe('R22');
-  expect(jobOf(decision).settings.syncNames).toBe('2 (b,c)');
-});
+test.each([
+  { mode: true, listed: sync('b', ['a']), names: '2 (b,c)' },
+  { mode: 'quorum', listed: sync('b', ['a', 'c'], 1), names: 'ANY 2 (b,c)' },
+])(
+  "a switchover's candidate loads $names early, which saves a reload before the promotion",
+  ({ mode, listed, names }) => {
+    const config = configKey({ ...SETTINGS, synchronous_mode: mode });
+    const kornak = { protocol: 1, can: [] };
+    const members = [
+      member('a', { kornak }),
+      member('b', { role: 'primary', state: 'stopping', kornak }),
+      member('c', { kornak }),
+    ];
+    const failover = { value: { leader: 'b', candidate: 'a' }, revision: 60 };
+    const decision = decided({ leader: leaderKey('b'), members, failover, config, sync: listed });
+    expect(decision.rule).toBe('R22');
+    expect(jobOf(decision).settings.syncNames).toBe(names);
+  },
+);
 
 describe('after the leader reports a crash', () => {
   const membersWith = (synchronousCommit: string) => [
@@ -83,8 +90,11 @@ describe('after the leader reports a crash', () => {
   ];
   const crashed = { leader: leaderKey('b'), members: membersWith('on') };
 
-  test('R22: its synchronous standby disconnects before the lock is released', () => {
-    const decision = decided(crashed);
+  test.each([
+    { voters: ['a'], quorum: 0 },
+    { voters: ['a', 'c'], quorum: 1 },
+  ])('R22: a standby in /sync disconnects before the lock is released, with quorum $quorum', ({ voters, quorum }) => {
+    const decision = decided({ ...crashed, sync: sync('b', voters, quorum) });
     expect([decision.rule, jobOf(decision)?.kind]).toEqual(['R22', 'cutOff']);
   });
 

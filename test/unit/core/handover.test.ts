@@ -93,6 +93,13 @@ describe('the successor of a leader that released the lock', () => {
     expect(released()).toMatchObject({ rule: 'V28', plan: { probe: [], steps: [{ kind: 'takeKey', takeOver }] } });
   });
 
+  test('asks other members at once only if the election can do without one of their votes', () => {
+    const asked = (quorum: number, waitedMs: number) =>
+      released({ cluster: { sync: sync('b', ['a', 'c'], quorum) }, mem: { candidateSinceMs: NOW_MS - waitedMs } }).plan
+        .probe.length;
+    expect([asked(1, 0), asked(1, 500), asked(0, 0)]).toEqual([0, 2, 2]);
+  });
+
   test('stops its WAL receiver first', () => {
     expect(released({ obs: { postgres: LOST_STREAM } }).rule).toBe('V10');
   });

@@ -60,14 +60,17 @@ export function hasNewSettings(ctx: Context): boolean {
   return appliedConfig !== mem.appliedConfig || !isSame;
 }
 
-/** A new term first waits for every member that could elect another leader. /sync may shrink only afterwards. */
-export function initialSyncNames(ctx: Context, joining: readonly string[] = []): string | undefined {
+/**
+ * A new term first waits for every member that could elect another leader. /sync may shrink only afterwards.
+ * `joining` anticipates rule S08 of a switchover, which adds these members and sets the quorum to 0.
+ */
+export function initialSyncNames(ctx: Context, joining?: readonly string[]): string | undefined {
   if (ctx.view === undefined) return undefined;
-  const others = [...new Set([...syncSetOf(ctx.view), ...joining])].filter(
+  const others = [...new Set([...syncSetOf(ctx.view), ...(joining ?? [])])].filter(
     (name) => name.toLowerCase() !== ctx.me.toLowerCase(),
   );
   // I6: if the first commits waited for fewer standbys, a quorum of the new /sync could lack them.
-  return namesOfNewTerm(others.toSorted(), ctx.view.sync.value.quorum, syncManner(ctx));
+  return namesOfNewTerm(others.toSorted(), joining === undefined ? ctx.view.sync.value.quorum : 0, syncManner(ctx));
 }
 
 /**

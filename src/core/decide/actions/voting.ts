@@ -11,9 +11,10 @@ import { initialSyncNames, leaderSettings, settingsWith } from './settings.ts';
 
 /**
  * Stops the WAL receiver for an election. A possible winner loads `synchronous_standby_names` with the same reload, which saves
- * one before the promotion. The setting has no effect on a standby. `joining` are expected in /sync by then.
+ * one before the promotion. The setting has no effect on a standby. A switchover's candidate passes the members
+ * that it expects to be `joining` /sync by then.
  */
-export function cutOffForElection(ctx: Context, joining: readonly string[] = []): Step {
+export function cutOffForElection(ctx: Context, joining?: readonly string[]): Step {
   const settings = {
     ...settingsWith(ctx, isSyncCandidate(ctx) ? initialSyncNames(ctx, joining) : undefined),
     ...leaderSettings(ctx),

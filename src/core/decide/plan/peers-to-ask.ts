@@ -19,7 +19,7 @@ export function peersToAsk(ctx: Context, ruling: Ruling): readonly PeerAddress[]
   if (successors.length > 0) return successors;
   const named = ruling.probe ?? [...standbysToAsk(ctx), ...missedVotersToAsk(ctx)];
   const others =
-    named.length === 0 && mayMatter(ctx) && !isSuccessorKnown(ctx)
+    named.length === 0 && mayMatter(ctx) && !areAnswersNeedless(ctx)
       ? (ctx.view?.members ?? []).map((member) => member.name)
       : named;
   return others.flatMap((name) => {
@@ -31,14 +31,18 @@ export function peersToAsk(ctx: Context, ruling: Ruling): readonly PeerAddress[]
   });
 }
 
-/** Only one standby can or should take over, so the answers would change nothing. They are requested if that does not happen soon. */
-function isSuccessorKnown(ctx: Context): boolean {
+/**
+ * The election needs every standby in /sync, or has a requested candidate, so the answers would change nothing. They are requested
+ * if it does not end soon.
+ */
+function areAnswersNeedless(ctx: Context): boolean {
   const { view, mem } = ctx;
   if (mem.suspicion !== undefined || !allowsHandover(ctx)) return false;
   // The successor has just acquired the lock, and a request would only delay its promotion.
   if (isJustElected(ctx)) return true;
-  const isOne = view?.sync.value.voters.length === 1 || isSwitchingOver(ctx);
-  if (!isOne) return false;
+  const { voters = [], quorum = 0 } = view?.sync.value ?? {};
+  const needsAll = voters.length > 0 && voters.length <= quorum + 1;
+  if (!needsAll && !isSwitchingOver(ctx)) return false;
   return deferralMs(ctx, isHandedOver(ctx) ? mem.candidateSinceMs : mem.notStreamingSinceMs) > 0;
 }
 

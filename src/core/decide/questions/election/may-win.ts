@@ -12,16 +12,11 @@ export function isSyncCandidate({ view, me, paused }: Context): boolean {
   return view !== undefined && !paused && containsName(syncSetOf(view), me);
 }
 
-/** Whether this member's own vote is enough to elect it. */
-function canWinAlone(ctx: Context): boolean {
-  return isSyncCandidate(ctx) && ctx.view?.sync.value.quorum === 0;
-}
-
-/** Whether the leader's PostgreSQL has crashed, and rule D12 will release the lock to this member. */
+/** Whether the leader's PostgreSQL has crashed, and rule D12 will release the lock for an election that this member could win. */
 export function expectsLockAfterCrash(ctx: Context, leader: string): boolean {
   const data = memberOf(ctx, leader)?.data;
   if (data?.state !== 'crashed' || !waitsForStandby(data.kornak?.synchronousCommit)) return false;
-  return ctx.config.failoverOnCrash && ctx.config.usePgRewind && canWinAlone(ctx) && isReadyToLead(ctx);
+  return ctx.config.failoverOnCrash && ctx.config.usePgRewind && isSyncCandidate(ctx) && isReadyToLead(ctx);
 }
 
 function isReadyToLead(ctx: Context): boolean {

@@ -121,8 +121,8 @@ function handOverCause(ctx: Context, leader: string): string | undefined {
 }
 
 /**
- * Rule R22. The leader is about to hand over to this member, and the stream has ended. Stopping the WAL receiver now, while the
- * leader checks that this member can take over, speeds up the promotion. If the leader stays, streaming resumes.
+ * Rule R22. The leader is about to release the lock, this member may take it, and the stream has ended. Stopping the WAL receiver
+ * now, while the leader checks its standbys, speeds up the election. If the leader stays, streaming resumes.
  */
 export function cutOffForHandOver(ctx: Context): Ruling | undefined {
   const it = following(ctx);
@@ -130,7 +130,7 @@ export function cutOffForHandOver(ctx: Context): Ruling | undefined {
   if (ctx.obs.job !== undefined) return undefined;
   const cause = handOverCause(ctx, it.leader.name);
   if (cause === undefined) return undefined;
-  const joining = isHandingOverToMe(ctx, it.leader.name) ? expectedStandbys(ctx, it.leader.name) : [];
+  const joining = isHandingOverToMe(ctx, it.leader.name) ? expectedStandbys(ctx, it.leader.name) : undefined;
   return {
     why: `${cause}; stopping the WAL receiver`,
     steps: [cutOffForElection(ctx, joining)],
