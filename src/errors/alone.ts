@@ -38,4 +38,10 @@ export const ALONE_ERRORS = {
       'the permission is stored, but {member} has not confirmed within {duration} that commits no longer wait: {detail}',
     hint: 'the permission stays in effect until a standby is synchronous; run "kornakctl explain" and "kornakctl doctor"',
   }),
+  leaderGone: defineError({
+    code: 'KN8508',
+    message:
+      '{member} cannot continue alone: it still has the leader lock, but its agent has stopped reporting to etcd',
+    hint: 'run "kornakctl explain" to see what the failover waits for; if that machine is lost, run "kornakctl recover --plan"',
+  }),
 } as const;

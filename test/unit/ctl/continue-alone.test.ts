@@ -63,3 +63,9 @@ test.each([
   await expect(continueAlone(FORCED, session)).rejects.toMatchObject(failure(error));
   expect(permitted).toEqual([]);
 });
+
+test('it names a dead leader as the cause while its lock remains', async () => {
+  const { 'members/postgresql0': _, ...keys } = BATMAN;
+  const session = aSession({ clusters: { batman: { ...keys, ...config(REQUIRED) } } });
+  await expect(continueAlone(FORCED, session)).rejects.toMatchObject(failure(ALONE_ERRORS.leaderGone));
+});

@@ -51,6 +51,7 @@ function objectionTo(member: string, view: ClusterView): Problem | undefined {
   if (config === undefined || config.synchronousMode === 'off') return needless('synchronous_mode is off');
   if (config.synchronousModeStrict) return ALONE_ERRORS.strictMode();
   if (!config.requireStandby) return needless('kornak.require_standby is off');
+  if (!view.members.some(({ name }) => name === member)) return ALONE_ERRORS.leaderGone({ member });
   return leaderKnowsSetting(view) ? undefined : needless('its agent does not know kornak.require_standby');
 }
 
