@@ -33,6 +33,8 @@ import {
 const REQUIRED = { synchronous_mode: true, kornak: { require_standby: true } };
 const permission = (name: string) => ({ alone: { value: { member: name, reason: 'operator' }, revision: 40 } });
 const sync = (leader: string, ...voters: string[]) => ({ sync: { value: syncOf(leader, voters), revision: 30 } });
+/** The takeover of term 10 wrote it. */
+const inherited = { sync: { value: syncOf('a', ['b']), revision: 10 } };
 const guard = { kind: 'armed', term: 10, leaseId: 'lease-leader', deadlineMs: NOW_MS + 4_000 } as const;
 
 interface Server {
@@ -136,15 +138,20 @@ describe('just after a failover', () => {
 
   test('a replica of another release is not named before it streams, because it may have diverged', () => {
     const older = [...members.slice(0, 2), patroniMember('c')];
-    expect(reload(lead({ ...sync('a', 'b'), members: older }, { names: 'b', termAgeMs: 200 }))).toBeUndefined();
+    expect(reload(lead({ ...inherited, members: older }, { names: 'b', termAgeMs: 200 }))).toBeUndefined();
   });
 
   test('the remaining replica is named before it streams, without an alarm', () => {
-    const decision = lead({ ...sync('a', 'b'), members }, { names: 'b', termAgeMs: 200 });
+    const decision = lead({ ...inherited, members }, { names: 'b', termAgeMs: 200 });
     expect(syncWrite(decision)).toMatchObject({ value: { voters: [] } });
     expect(reload(decision)?.syncNames).toBe('c');
     expect(codes(decision)).not.toContain(ALONE_ERRORS.commitsWait.code);
     expect(reload(lead({ ...sync('a'), members }, { names: 'c', termAgeMs: 300 }))).toBeUndefined();
+  });
+
+  test('a restarted agent keeps the standby that joined /sync during its term', () => {
+    const decision = lead({ ...sync('a', 'b'), members }, { names: 'b', termAgeMs: 200 });
+    expect([syncWrite(decision), reload(decision)]).toEqual([undefined, undefined]);
   });
 
   test('commits keep waiting if it does not connect', () => {

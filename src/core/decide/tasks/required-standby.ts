@@ -25,17 +25,23 @@ function hasSynchronousStandby(input: SyncInput): boolean {
   );
 }
 
+/** A restarted agent, or a lock that moved to another lease, is no failover. Its voters may be the only ones with every commit. */
+function hasOwnVoters({ sync }: SyncInput, term: number): boolean {
+  return sync.value.voters.length > 0 && sync.revision !== term;
+}
+
 /**
  * After a failover, commits wait for the failed leader. If the only other replica is named before it streams, its first
  * acknowledgment releases them. Among several, the first to stream is chosen.
  */
-function nameNextStandby({ ctx, primary }: Leading, input: SyncInput): SyncMove | undefined {
+function nameNextStandby({ ctx, held, primary }: Leading, input: SyncInput): SyncMove | undefined {
   const replicas = runningOthers(ctx).filter(({ data }) => data.role === 'replica');
   const [next, ...others] = input.members
     .map(({ name }) => name)
     .filter((name) => replicas.some((each) => each.name === name));
   const { voters } = input.sync.value;
   if (input.mode !== 'on' || next === undefined || others.length > 0 || containsName(voters, next)) return undefined;
+  if (hasOwnVoters(input, held.term)) return undefined;
   // I6: a diverged receiver confirms WAL that it does not have. This release's agents compare their WAL before they connect.
   if (memberOf(ctx, next)?.data.kornak?.can.includes(REQUIRE_STANDBY_CAPABILITY) !== true) return undefined;
   const why = `commits wait for ${next} to connect`;
