@@ -781,11 +781,6 @@ describe('under a long lease', () => {
   });
 });
 
-test('a restarted voter that is behind another neither votes nor fetches while the leader key exists', () => {
-  const decision = run({ ...cutOff, status: { mayLackWal: true }, cluster: led({ votes: [voteOf('c', 2000)] }) });
-  expect([decision.rule, decision.plan.steps]).toEqual(['V26', []]);
-});
-
 describe("after etcd's election", () => {
   const cluster = led({ ...alone, votes: [voteOf('a', 1_000)] });
   const early = { ...suspicion, isAtOnce: true, isEarly: true };
@@ -867,5 +862,23 @@ describe('with an archive', () => {
     expect(
       holds({ cluster: led({ leader: undefined, sync: { value: syncOf(undefined), revision: 20 } }) }),
     ).toBeUndefined();
+  });
+});
+
+describe('a restarted voter that is behind, while the lock of the dead leader exists', () => {
+  const cluster = led({ votes: [voteOf('c', 2_000)] });
+  const behind = { receivedLsn: at(1_000), replayedLsn: at(1_000), mayLackWal: true } as const;
+  const first = run({ ...cutOff, cluster, status: behind });
+
+  test('V09 fetches WAL from the other voter', () => {
+    expect(first).toMatchObject({
+      rule: 'V09',
+      plan: { steps: [{ job: { kind: 'follow', follow: { member: 'c' } } }] },
+    });
+  });
+
+  test("does not take that WAL for a sign of the leader's life", () => {
+    const status = { ...behind, ...streaming(10), upstream: { host: 'c', port: 5432 } };
+    expect(run({ cluster, status, mem: first.memory }).memory.suspicion).toMatchObject({ leader: 'b' });
   });
 });

@@ -122,12 +122,15 @@ function streamFrom(ctx: Context, it: Vacant, { name, position }: WalSource): Ru
   const isChosen = fetch.source === name;
   const isWaiting = isChosen && (sameUpstream(it.standby.upstream, target?.upstream) || ctx.nowMs < ctx.mem.holdOffMs);
   const follow = target && { ...target, slot: undefined };
+  // While the leader key exists, arriving WAL would otherwise count as a sign of the leader's life.
+  const catchUp = { source: name, lsn: position.lsn, sinceMs: ctx.nowMs };
+  const suspicion = it.suspicion && { suspicion: { catchUp, ...it.suspicion } };
   return {
     why: `leader election: fetching WAL up to ${positionToText(position)} from ${name} before voting`,
     steps: isWaiting
       ? []
       : [startJob(ctx, { kind: 'follow', follow, settings: settingsWith(ctx, undefined) }, LIMITS.followMs)],
-    memory: isChosen ? {} : { walFetch: { ...fetch, source: name, sinceMs: ctx.nowMs } },
+    memory: { ...suspicion, ...(!isChosen && { walFetch: { ...fetch, source: name, sinceMs: ctx.nowMs } }) },
     wakeInMs: LIMITS.paceMs,
   };
 }
@@ -135,8 +138,7 @@ function streamFrom(ctx: Context, it: Vacant, { name, position }: WalSource): Ru
 /** Rule V09. A standby passes on no confirmations, so streaming from one cannot acknowledge a commit of the old primary. */
 export function fetchWal(ctx: Context): Ruling | undefined {
   const it = doubted(ctx);
-  // While the leader key exists, arriving WAL would count as a sign of the leader's life.
-  if (it === undefined || it.suspicion !== undefined || waitAfterLoss(ctx) !== undefined) return undefined;
+  if (it === undefined || waitAfterLoss(ctx) !== undefined) return undefined;
   if (hasVoted(ctx, it) && shortfallOf(ctx, it.view, it.standby) === undefined) return undefined;
   const source = bestSource(ctx, it);
   return source && (giveUpSource(ctx, fetchOf(ctx, it), source) ?? streamFrom(ctx, it, source));
