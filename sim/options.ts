@@ -12,6 +12,7 @@ export type Disturbance =
 
 export type GrayFault =
   | 'standby-loses-wal'
+  | 'standby-agent-hangs'
   | 'standby-slow'
   | 'all-slow'
   | 'standby-disks-stall'
@@ -117,6 +118,10 @@ export interface BadMachine {
   readonly reinitializesVoter?: boolean;
   /** The faults are no reason for a change of leader. */
   readonly keepsPrimary?: true;
+  /** The first standby in /sync receives no WAL for this long before the first fault. */
+  readonly trailsByMs?: number;
+  /** Check A15 applies. */
+  readonly awaitsNoRepair?: true;
 }
 
 /** What is not given here is drawn from the seed. */

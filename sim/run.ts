@@ -39,6 +39,7 @@ import { machinePauses } from './fault/machine-pauses.ts';
 import { breakOneMachine, FIRST_SEED_WITH_BAD_MACHINE, withBadMachine } from './fault/bad-machine.ts';
 import type { Survival } from './check/survival-check.ts';
 import { FIRST_SEED_WITH_INCIDENT, stageIncident, withIncident } from './fault/incidents.ts';
+import { FIRST_SEED_WITH_ONE_FAULT, withOneFault } from './fault/one-fault.ts';
 import { arrangeMishap } from './fault/mishaps.ts';
 
 /** How often the cluster's health is checked after the faults. */
@@ -185,6 +186,7 @@ async function injectAndRepair(
 function optionsFor({ seed, isSoak, mutant }: RunRequest): Options {
   const chosen = isSoak === true ? soakOptionsOf(optionsOf(seed)) : optionsOf(seed);
   if (mutant !== undefined) return mutant.options?.(chosen) ?? chosen;
+  if (seed >= FIRST_SEED_WITH_ONE_FAULT) return withOneFault(chosen);
   if (seed >= FIRST_SEED_WITH_INCIDENT) return inPlaceOfStrictMode(withIncident(chosen));
   if (seed >= FIRST_SEED_WITH_BAD_MACHINE) return withRequiredStandbyAndSpare(withBadMachine(chosen));
   const placed = withGrayLinks(seed >= FIRST_SEED_WITH_SITES ? withSites(chosen) : chosen);

@@ -29,7 +29,17 @@ export class SimPeers implements Peers {
     const answer = await this.ask<PeerAnswer>(apiUrl, budgetMs, (agent, reply) =>
       reply(answerOf(agent.snapshot(), askedMs)),
     );
-    return answer === 'no answer' ? unknown('no answer in time') : answer;
+    if (answer !== 'no answer') return answer;
+    return { ...unknown('no answer in time'), ...(this.acceptsForFrozenAgent(apiUrl) && { wasConnected: true }) };
+  }
+
+  /** The kernel accepts connections on behalf of a frozen process. */
+  private acceptsForFrozenAgent(apiUrl: string): boolean {
+    const { members, network } = this.cluster;
+    const me = this.process.machine.name;
+    const other = members.find((each) => each.name === hostOf(apiUrl));
+    if (other?.agent?.process.alive !== true || other.machine.frozen || other.agent.process.canRun()) return false;
+    return network.isOpen(me, other.name) && network.isOpen(other.name, me);
   }
 
   async askFailsafe(apiUrl: string, request: GrantRequest, budgetMs: number): Promise<GrantAnswer> {

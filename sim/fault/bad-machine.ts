@@ -1,4 +1,5 @@
 // Gives one machine of a healthy cluster up to three faults, and repairs nothing. A12 judges the other two.
+import { watchRepairs } from '../check/repair-wait-check.ts';
 import { SurvivalCheck } from '../check/survival-check.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { SimMember } from '../cluster/member.ts';
@@ -79,6 +80,18 @@ function leaveStandbysBehind({ world, members }: Cluster, primary: PgServer): vo
   primary.files.walFrom = primary.files.log.lsn;
 }
 
+/** The link works again at the first fault, which finds the replicas at different positions. */
+function delayFirstVoter({ agenda, ledger, network }: Cluster, delayMs: number): void {
+  const [voter = ''] = ledger.sync.voters;
+  agenda.after(LEAD_MS - delayMs - 2, () => network.walDelaysMs.set(voter, Infinity));
+  agenda.after(LEAD_MS - 1, () => network.walDelaysMs.delete(voter));
+}
+
+function arrangeRepairCheck(cluster: Cluster, victim: SimMember, { trailsByMs, awaitsNoRepair }: BadMachine): void {
+  if (trailsByMs !== undefined) delayFirstVoter(cluster, trailsByMs);
+  if (awaitsNoRepair === true) watchRepairs(cluster, victim);
+}
+
 function planWork(cluster: Cluster, chance: Chance): void {
   const member = chance.pick(cluster.members);
   const work = chance.oneOf('switchover', 'switchover', 'restart', 'reinitialize');
@@ -133,6 +146,7 @@ function begin(cluster: Cluster, chance: Chance, given: BadMachine, check: Survi
   if (hasWork) cluster.agenda.after(chance.between(0, 2 * LEAD_MS), () => planWork(cluster, chance));
   if (given.reinitializesVoter === true) cluster.agenda.after(LEAD_MS + 500, () => reinitializeVoter(cluster));
   if (lacksWal) leaveStandbysBehind(cluster, primary);
+  arrangeRepairCheck(cluster, victim, given);
   const faults = given.faults ?? drawFaults(chance);
   const lastFaultInMs = scheduleFaults({ cluster, chance, victim }, faults, given.faults === undefined);
   const keepsPrimary = given.keepsPrimary === true;

@@ -9,6 +9,7 @@ import type { Chance } from '../time/chance.ts';
 import { Recurring } from './recurring.ts';
 
 const POLL_MS = 1_000;
+const VOTERS_POLL_MS = 10;
 const SETTLE_MS = 20_000;
 const LASTS_MS = 45_000;
 const SLOW_MS = 400;
@@ -17,6 +18,10 @@ interface Scenario {
   readonly victims: 'voter' | 'leader' | 'standbys' | 'all';
   /** How long WAL takes on the victims' links. If absent, their disks stall instead. */
   readonly delayMs?: number;
+  /** The victims' agents freeze instead, while PostgreSQL goes on. */
+  readonly hangsAgent?: true;
+  /** After this time, an election no longer needs a victim's vote. Only checked in quorum mode. */
+  readonly removedMs?: number;
   /** After this time, commits no longer wait for a victim. */
   readonly replacedMs?: number;
   readonly promotionsMax: number;
@@ -24,7 +29,15 @@ interface Scenario {
 }
 
 const SCENARIOS: Readonly<Record<GrayFault, Scenario>> = {
-  'standby-loses-wal': { victims: 'voter', delayMs: Infinity, replacedMs: 5_000, promotionsMax: 0, syncWritesMax: 2 },
+  'standby-loses-wal': {
+    victims: 'voter',
+    delayMs: Infinity,
+    replacedMs: 5_000,
+    removedMs: 5_000,
+    promotionsMax: 0,
+    syncWritesMax: 2,
+  },
+  'standby-agent-hangs': { victims: 'voter', hangsAgent: true, removedMs: 6_000, promotionsMax: 0, syncWritesMax: 2 },
   'standby-slow': { victims: 'voter', delayMs: SLOW_MS, replacedMs: 25_000, promotionsMax: 0, syncWritesMax: 2 },
   'all-slow': { victims: 'standbys', delayMs: SLOW_MS, promotionsMax: 0, syncWritesMax: 0 },
   'standby-disks-stall': { victims: 'standbys', promotionsMax: 0 },
@@ -39,8 +52,17 @@ export function withOnlyGrayFault(options: Options, grayFault: GrayFault): Optio
   return { ...calm, behavior, grayFault, thinkMs: 60, faultyMs: 100_000 };
 }
 
+function hangAgents({ trace }: Cluster, struck: readonly SimMember[]): () => void {
+  trace.note('FAULT', () => `the agent of ${struck.map(({ name }) => name).join(', ')} hangs`);
+  const processes = struck.flatMap(({ agent }) => agent?.process ?? []);
+  for (const process of processes) process.stop();
+  return () => {
+    for (const process of processes) process.continue();
+  };
+}
+
 /** Returns a function that ends the fault. */
-function strike(cluster: Cluster, { victims, delayMs }: Scenario): () => void {
+function strike(cluster: Cluster, { victims, delayMs, hangsAgent }: Scenario): () => void {
   const { members, ledger, network, agenda } = cluster;
   const leader = cluster.leader();
   const isVictim = (member: SimMember): boolean =>
@@ -48,6 +70,7 @@ function strike(cluster: Cluster, { victims, delayMs }: Scenario): () => void {
       ? member.name === ledger.sync.voters[0]
       : victims === 'all' || (member === leader) === (victims === 'leader');
   const struck = members.filter((member) => isVictim(member));
+  if (hangsAgent === true) return hangAgents(cluster, struck);
   cluster.trace.note('FAULT', () => `WAL of ${struck.map(({ name }) => name).join(', ')}: ${delayMs ?? 'disk stall'}`);
   for (const { name, host } of struck) {
     if (delayMs === undefined) beginFault(host.disk, { kind: 'stalled', sinceMs: agenda.nowMs });
@@ -67,13 +90,26 @@ function waitsForVictim(cluster: Cluster): boolean {
   return names.filter((name) => !walDelaysMs.has(name)).length < count;
 }
 
+/** Where commits require a standby, a failover stays possible while one standby replaces another. */
+function watchVoters(cluster: Cluster, fault: GrayFault, untilMs: number): void {
+  const { agenda, checker, ledger } = cluster;
+  if (ledger.sync.voters.length === 0) checker.fail('A5', `/sync lists no standby after ${fault}`);
+  else if (agenda.nowMs < untilMs) agenda.after(VOTERS_POLL_MS, () => watchVoters(cluster, fault, untilMs));
+}
+
 /** Invariant A5: a half-broken member is replaced in time, and nothing else changes. */
 function check(cluster: Cluster, fault: GrayFault): void {
-  const { agenda, checker, ledger } = cluster;
-  const { replacedMs, promotionsMax, syncWritesMax = Infinity } = SCENARIOS[fault];
+  const { agenda, checker, ledger, options } = cluster;
+  const { victims, replacedMs, removedMs, promotionsMax, syncWritesMax = Infinity } = SCENARIOS[fault];
   const terms = ledger.terms.length;
   const syncWrites = ledger.syncWrites;
+  const [voter = ''] = ledger.sync.voters;
   const repair = strike(cluster, SCENARIOS[fault]);
+  if (victims === 'voter' && options.requiresStandby === true) watchVoters(cluster, fault, agenda.nowMs + SETTLE_MS);
+  if (removedMs !== undefined && options.isQuorum)
+    agenda.after(removedMs, () => {
+      if (ledger.sync.voters.includes(voter)) checker.fail('A5', `${voter} is in /sync ${removedMs} ms after ${fault}`);
+    });
   if (replacedMs !== undefined)
     agenda.after(replacedMs, () => {
       if (waitsForVictim(cluster)) checker.fail('A5', `commits still wait ${replacedMs} ms after ${fault}`);

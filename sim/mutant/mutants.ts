@@ -49,6 +49,7 @@ import {
   takenBlindly,
 } from './takeover-mutants.ts';
 import { DAMAGE_MUTANTS } from './damage-mutants.ts';
+import { DEFAULT_MODE_MUTANTS } from './default-mode-mutants.ts';
 import { PAGE_DAMAGE_MUTANTS } from './page-damage-mutants.ts';
 import { PLANNED_WORK_MUTANTS } from './planned-work-mutants.ts';
 import { SHARED_FAULT_MUTANTS } from './shared-fault-mutants.ts';
@@ -122,6 +123,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...COLLATION_MUTANTS,
   ...CRASH_MUTANTS,
   ...GRAY_MUTANTS,
+  ...DEFAULT_MODE_MUTANTS,
   ...SHARED_FAULT_MUTANTS,
   ...MISHAP_MUTANTS,
   ...BAD_MACHINE_MUTANTS,

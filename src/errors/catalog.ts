@@ -39,6 +39,7 @@ import { HA_ERRORS } from './ha.ts';
 import { OPERATION_ERRORS } from './operations.ts';
 import { POSTGRES_ERRORS } from './postgres.ts';
 import type { ErrorTemplate } from './problem.ts';
+import { QUORUM_ERRORS } from './quorum.ts';
 import { REPLICATION_ERRORS } from './replication.ts';
 import { RUNTIME_ERRORS } from './runtime.ts';
 
@@ -67,7 +68,11 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   { title: 'PostgreSQL and its data directory', prefix: 'KN5', errors: POSTGRES_ERRORS },
   { title: 'etcd', prefix: 'KN6', errors: ETCD_ERRORS },
   { title: 'Leadership, failover and replication', prefix: 'KN7', errors: { ...HA_ERRORS, ...RUNTIME_ERRORS } },
-  { title: 'Bootstrap, replication and repair', prefix: 'KN8', errors: { ...REPLICATION_ERRORS, ...ALONE_ERRORS } },
+  {
+    title: 'Bootstrap, replication and repair',
+    prefix: 'KN8',
+    errors: { ...REPLICATION_ERRORS, ...QUORUM_ERRORS, ...ALONE_ERRORS },
+  },
   { title: 'The demo', prefix: 'KN9', errors: DEMO_ERRORS },
   { title: 'The feature host', prefix: 'KN00', errors: HOST_ERRORS },
   { title: 'Long operations', prefix: 'KN00', errors: OPERATION_ERRORS },

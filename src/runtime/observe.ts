@@ -1,3 +1,4 @@
+import type { CheckedObservation } from '../core/model/agent-silence.ts';
 import type { GuardView, Observation, Self } from '../core/model/observation.ts';
 import type { LocalPostgres } from '../core/model/local-postgres.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -7,6 +8,7 @@ import type { Random } from '../ports/random.ts';
 import type { Watchdog } from '../ports/watchdog.ts';
 import { BUDGETS } from './budgets.ts';
 import type { Fence } from './lease/fence.ts';
+import type { AgentChecks } from './peers/agent-checks.ts';
 import type { Inspector } from './peers/inspector.ts';
 import type { JobRunner } from './jobs.ts';
 import type { LeaderWatch } from './peers/leader-watch.ts';
@@ -38,6 +40,7 @@ export interface Sources {
   readonly fence: Fence;
   readonly suspension: Suspension;
   readonly probes: Probes;
+  readonly agentChecks: AgentChecks;
   readonly inspector: Inspector;
   readonly requests: Requests;
   readonly unsettled: Unsettled;
@@ -65,7 +68,7 @@ export async function observe(
   from: Sources,
   undone: Observation['undone'],
   unchanged?: LocalPostgres,
-): Promise<Observation> {
+): Promise<CheckedObservation> {
   const jobBefore = from.jobs.running();
   const ended = from.jobs.ended();
   const [observed, guard] = await Promise.all([
@@ -97,6 +100,7 @@ export async function observe(
     ended,
     inspection: from.inspector.latest(),
     peers: from.probes.all(),
+    silentAgents: from.agentChecks.silences(),
     unsettled: from.unsettled.all(),
     grant: from.grants.view(),
     requests: from.requests.all(),

@@ -221,8 +221,9 @@ class Agent implements Runtime {
   }
 
   private async executePlan({ plan }: Decision): Promise<Undone | undefined> {
-    const { publisher, probes, inspector } = this.parts;
+    const { publisher, probes, agentChecks, inspector } = this.parts;
     probes.ask(plan.probe);
+    agentChecks.keep(plan.checkAgents);
     inspector.ask(plan.inspect);
     this.context.postgres.countLocks?.(plan.countsLocks === true);
     this.context.postgres.noteLeaderTimeline?.(plan.leaderTimeline);

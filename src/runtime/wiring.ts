@@ -22,6 +22,7 @@ import type { KeyChange } from './cluster/key-map.ts';
 import { LeaderWatch } from './peers/leader-watch.ts';
 import { LeaseKeeper } from './lease/lease-keeper.ts';
 import { Mirror } from './cluster/mirror.ts';
+import { AgentChecks } from './peers/agent-checks.ts';
 import { Inspector } from './peers/inspector.ts';
 import { Probes } from './peers/probes.ts';
 import { FailsafeGrants } from './lease/failsafe-grants.ts';
@@ -80,6 +81,7 @@ export interface Parts extends RuntimePorts {
   readonly suspension: Suspension;
   readonly publisher: Publisher;
   readonly probes: Probes;
+  readonly agentChecks: AgentChecks;
   readonly inspector: Inspector;
   readonly requests: Requests;
   readonly unsettled: Unsettled;
@@ -132,8 +134,7 @@ export function wire(ports: RuntimePorts, options: { readonly self: Self; readon
     fence: new Fence(postgres, jobs, () => feeder.disarm()),
     suspension: new Suspension(ports),
     publisher: new Publisher({ store, transactor, mirror, clock, ...ownMember(options, config), onTrouble: trouble }),
-    probes: new Probes({ peers, clock, wake: hooks.wake }),
-    inspector: new Inspector({ postgres, clock, wake: hooks.wake }),
+    ...makeAskers(ports, hooks),
     requests: new Requests(),
     unsettled: new Unsettled(),
     grants: new FailsafeGrants({
@@ -201,6 +202,17 @@ function makeKeeper(parts: KeeperParts, fence: () => Fence): LeaseKeeper {
     onTrouble: trouble,
     watchdog: feeder,
   });
+}
+
+function makeAskers(
+  { peers, postgres, clock }: RuntimePorts,
+  { wake }: Hooks,
+): Pick<Parts, 'probes' | 'agentChecks' | 'inspector'> {
+  return {
+    probes: new Probes({ peers, clock, wake }),
+    agentChecks: new AgentChecks({ peers, clock, wake }),
+    inspector: new Inspector({ postgres, clock, wake }),
+  };
 }
 
 function makeJobs({ postgres, clock }: RuntimePorts, hooks: Hooks, keeper: LeaseKeeper): JobRunner {

@@ -65,12 +65,37 @@ function withoutStalled(standbys: readonly Standby[], { laggards, count }: SyncI
   return standbys.filter((standby) => !replaced.has(standby));
 }
 
+/** The last voters never leave this way. */
+function withoutFailing(names: readonly string[], input: SyncInput, snapshot: SyncSnapshot): readonly string[] {
+  const rest = names.filter((name) => input.failing?.includes(name) !== true);
+  return rest.filter((name) => isEstablished(name, snapshot)).length >= Math.max(1, input.count) ? rest : names;
+}
+
+/**
+ * Where commits require a standby, they cannot resume before the replacement has caught up. Until then, only the old voter proves who
+ * has every commit. With `ANY 1`, keeping it delays no commit.
+ */
+function keepsFailedVoter(name: string, input: SyncInput): boolean {
+  if (!input.strict || [...input.leaving].some((each) => isSameName(each, name))) return false;
+  return input.mode === 'quorum' && input.count <= 1;
+}
+
+function retainedVoters(present: readonly string[], input: SyncInput, snapshot: SyncSnapshot): readonly string[] {
+  const isStalled = (name: string): boolean => input.laggards?.get(name)?.cause === 'stalled';
+  const isAwaited = (name: string): boolean =>
+    isStalled(name) ? input.keepsStalled?.includes(name) === true : present.includes(name);
+  return snapshot.sync.voters.filter(
+    (name) => isEstablished(name, snapshot) && (isAwaited(name) || keepsFailedVoter(name, input)),
+  );
+}
+
 function contextOf(input: SyncInput, leader: string): SyncContext {
   const holding = acknowledgingStandbys({ ...input, voters: input.sync.value.voters });
   const outgoing = acknowledgingStandbys({ ...input, members: input.outgoing ?? [], voters: [] });
   const snapshot = snapshotOf(input, leader, [...holding, ...outgoing]);
   // A standby that lags too much is not waited for, but still counts for the commits that it has.
-  const there = withoutStalled(withinLag(holding, input), input).map(({ name }) => name);
+  const keepingUp = withoutStalled(withinLag(holding, input), input).map(({ name }) => name);
+  const there = withoutFailing(keepingUp, input, snapshot);
   const expected = snapshot.sync.voters.filter(
     (name) =>
       input.expected.has(name) &&
@@ -82,9 +107,7 @@ function contextOf(input: SyncInput, leader: string): SyncContext {
     input,
     snapshot,
     active: chooseBySite([...there, ...expected], input),
-    retained: [...there, ...expected, ...outgoing.map(({ name }) => name)].filter(
-      (name) => isEstablished(name, snapshot) && input.laggards?.get(name)?.cause !== 'stalled',
-    ),
+    retained: retainedVoters([...there, ...expected, ...outgoing.map(({ name }) => name)], input, snapshot),
     nofailover: new Set(input.members.filter(({ nofailover }) => nofailover).map(({ name }) => name)),
   };
 }

@@ -27,6 +27,10 @@ export interface SyncInput {
   /** Members whose connection looks alive but is dead. */
   readonly stalled: ReadonlySet<string>;
   readonly laggards?: LagWatch['laggards'];
+  /** Standbys that are left out while enough other voters remain, because they could not vote in an election. */
+  readonly failing?: readonly string[];
+  /** Stalled standbys that commits may wait for a little longer, until a replacement is in /sync. */
+  readonly keepsStalled?: readonly string[];
   /** Members that a newly promoted leader gives time to connect. */
   readonly expected: ReadonlySet<string>;
   /**

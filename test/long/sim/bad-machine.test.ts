@@ -1,9 +1,11 @@
-// Check A12: one machine gets faults that are never repaired.
+// Checks A12 and A15: one machine gets faults that are never repaired.
 import { expect, test } from 'vitest';
 import { FIRST_SEED_WITH_BAD_MACHINE } from '../../../sim/fault/bad-machine.ts';
+import { FIRST_SEED_WITH_ONE_FAULT } from '../../../sim/fault/one-fault.ts';
 import { simulateSeeds } from '../../support/simulate-seeds.ts';
 
 const SEEDS = 300;
+const ONE_FAULT_SEEDS = 100;
 const NO_TIMEOUT = 0;
 
 test(`the other two machines serve in ${SEEDS} seeds`, { timeout: NO_TIMEOUT }, async () => {
@@ -11,6 +13,12 @@ test(`the other two machines serve in ${SEEDS} seeds`, { timeout: NO_TIMEOUT }, 
   expect(summary, JSON.stringify(summary.violations)).toMatchObject({ runs: SEEDS, violations: [], undecided: [] });
   // An exception that is too wide would excuse every failure.
   expect(summary.survival.outcomes['served']).toBeGreaterThan(0.9 * SEEDS);
+});
+
+test('in the default mode, commits wait for no rewind or clone after one fault', { timeout: NO_TIMEOUT }, async () => {
+  const summary = await simulateSeeds(FIRST_SEED_WITH_ONE_FAULT, ONE_FAULT_SEEDS);
+  expect(summary, JSON.stringify(summary.violations)).toMatchObject({ violations: [], undecided: [] });
+  expect(summary.survival.outcomes['served']).toBeGreaterThan(0.9 * ONE_FAULT_SEEDS);
 });
 
 test.each([

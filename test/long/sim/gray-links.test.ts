@@ -7,10 +7,13 @@ import { simulate } from '../../../sim/run.ts';
 describe.for([
   { mode: 'priority', isQuorum: false, memberCount: 3 },
   { mode: 'quorum', isQuorum: true, memberCount: 3 },
+  { mode: 'default', isQuorum: true, requiresStandby: true, memberCount: 3 },
+  { mode: 'required priority', isQuorum: false, requiresStandby: true, memberCount: 3 },
   { mode: 'strict priority', isQuorum: false, isStrict: true, memberCount: 5 },
 ])('$mode mode with $memberCount members', (settings) => {
   test.for([
     'standby-loses-wal',
+    'standby-agent-hangs',
     'standby-slow',
     'all-slow',
     'standby-disks-stall',

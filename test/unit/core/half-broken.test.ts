@@ -1,8 +1,10 @@
 // The leader's decisions over time while standbys stall, lag or lose packets.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
+import type { CheckedObservation } from '../../../src/core/model/agent-silence.ts';
 import type { MemberData } from '../../../src/core/model/cluster.ts';
-import type { Observation, PeerAnswer } from '../../../src/core/model/observation.ts';
+import type { PeerAnswer } from '../../../src/core/model/observation.ts';
+import type { Plan } from '../../../src/core/model/plan.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
 import { parseSyncNames } from '../../../src/core/sync/sync-names.ts';
 import {
@@ -41,7 +43,7 @@ interface Scene {
   readonly synchronousCommit?: string;
   readonly retransmissions?: (ms: number, name: string) => number;
   readonly answer?: (ms: number, name: string) => PeerAnswer | undefined;
-  readonly observed?: (ms: number) => Partial<Observation>;
+  readonly observed?: (ms: number) => Partial<CheckedObservation>;
   readonly predecessor?: string;
   readonly forMs?: number;
 }
@@ -68,7 +70,8 @@ function lead(scene: Scene) {
   const config = configKey({ synchronous_mode: true, postgresql: { use_slots: false }, ...scene.config });
   const members = ['a', ...Object.keys(scene.standbys)].map((name) => member(name, scene.data?.[name]));
   const peers = new Map<string, PeerAnswer>();
-  const result = { changes: [] as string[], afterMs: [] as number[], codes: [] as string[] };
+  const result = { changes: [] as string[], afterMs: [] as number[], codes: [] as string[], written: [] as string[] };
+  let checked: Plan['checkAgents'];
   for (let ms = 0; ms < forMs && names !== 'resigned';) {
     const nowMs = NOW_MS + ms;
     const obs = observation({
@@ -83,17 +86,21 @@ function lead(scene: Scene) {
     const { plan, memory: next, events } = decide(obs, mem);
     for (const { name } of plan.probe) peers.set(name, scene.answer?.(ms, name) ?? seen(peerStatus(), nowMs));
     for (const step of plan.steps) {
-      if (step.kind === 'writeSync') sync = step.value;
+      if (step.kind === 'writeSync') {
+        sync = step.value;
+        result.written.push(sync.voters.join());
+      }
       if (step.kind !== 'applySettings' && step.kind !== 'fence') continue;
       names = step.kind === 'fence' ? 'resigned' : String(step.settings.syncNames);
       result.changes.push(names);
       result.afterMs.push(ms - FAULT_MS);
     }
     result.codes.push(...events.flatMap(({ code }) => code ?? []));
+    checked = plan.checkAgents;
     mem = next;
     ms = plan.wakeMs - NOW_MS;
   }
-  return { ...result, sync };
+  return { ...result, sync, checked };
 }
 
 const QUORUM = { config: { synchronous_mode: 'quorum' }, names: 'ANY 1 (b,c)' };
@@ -138,7 +145,6 @@ describe('a stalled synchronous standby', () => {
     ['the other standby lags', { standbys: { b: stalled, c: (ms) => ms - 3_000 } }],
     ['the other standby is tagged nosync', { data: { c: { tags: { nosync: true } } } }],
     ['commits need both standbys', { config: { synchronous_node_count: 2 }, names: '2 (b,c)' }],
-    ['a quorum confirms commits without it', QUORUM],
     ['remote_only excludes the other', { config: { synchronous_cross_site: 'remote_only' }, data: REMOTE_B }],
   ])('is kept if %s', ([, scene]) => {
     expect(lead({ standbys, ...scene })).toMatchObject({ changes: [], codes: [] });
@@ -160,6 +166,16 @@ describe('a stalled synchronous standby', () => {
     ).toEqual(['d']);
   });
 
+  test('stays in /sync until its replacement is there, if commits require a standby', () => {
+    const config = { kornak: { require_standby: true } };
+    const { changes, afterMs, written } = lead({ standbys, config });
+    expect([changes, written]).toEqual([
+      ['2 (b,c)', 'c'],
+      ['b,c', 'c'],
+    ]);
+    expect(afterMs[1]).toBeLessThan(5_000);
+  });
+
   test('never leaves commits waiting for fewer standbys', () => {
     const two = { config: { synchronous_node_count: 2 }, names: '2 (b,c)' };
     expect(lead({ ...two, standbys: { b: stalled, c: stalled, d: fast } }).changes).toEqual(['2 (b,d)']);
@@ -171,6 +187,94 @@ describe('a stalled synchronous standby', () => {
       (ms) =>
         Math.floor(ms / 4_000) % 2 === turn ? ms - (ms % 4_000) : ms;
     expect(lead({ standbys: { b: inTurn(0), c: inTurn(1) }, forMs: 60_000 }).changes).toEqual(['c', 'b']);
+  });
+});
+
+describe('in quorum mode', () => {
+  const config = { synchronous_mode: 'quorum', kornak: { require_standby: true } };
+  const quorum = { ...QUORUM, config, standbys: { b: fast, c: fast } };
+  const from =
+    (startMs: number): Pace =>
+    (ms) =>
+      Math.min(ms, startMs);
+  /** The agents of these members fail their checks from the fault until `endMs`. */
+  const silent = (names: readonly string[], isHung: boolean, endMs = Infinity): Pick<Scene, 'observed'> => ({
+    observed: (ms) => ({
+      silentAgents: new Map(
+        ms > FAULT_MS && ms < endMs ? names.map((name) => [name, { forMs: ms - FAULT_MS, isHung }]) : [],
+      ),
+    }),
+  });
+
+  test.for<[string, Partial<Scene>, number]>([
+    ['confirms no WAL', { standbys: { b: stalled, c: fast } }, 4_000],
+    ['has an agent that hangs', silent(['b'], true), 2_000],
+    ['has an agent that stays down', silent(['b'], false), 11_000],
+  ])('a voter that %s leaves /sync', ([, more, withinMs]) => {
+    const { changes, afterMs, codes, sync } = lead({ ...quorum, ...more });
+    expect([changes, codes, sync]).toEqual([['ANY 1 (c)'], ['KN8222'], syncOf('a', ['c'])]);
+    expect(afterMs[0]).toBeLessThanOrEqual(withinMs);
+  });
+
+  test.for<[string, Partial<Scene>]>([
+    ['nothing fails', {}],
+    ['a voter stalls for 2 s', { standbys: { b: stalledUntil(7_000), c: fast } }],
+    ['a voter is far behind, but advances', { standbys: { b: (ms) => Math.floor(ms / 4), c: fast } }],
+    ['both voters stall', { standbys: { b: stalled, c: from(FAULT_MS + 50) } }],
+    [
+      'both stall, and one recovers a second earlier',
+      { standbys: { b: stalledUntil(16_000), c: stalledUntil(15_000) } },
+    ],
+    ['an agent restarts', silent(['b'], false, FAULT_MS + 9_000)],
+    ['both agents hang', silent(['b', 'c'], true)],
+    [
+      'one voter stalls, and the agent of the other hangs',
+      { standbys: { b: stalled, c: fast }, ...silent(['c'], true) },
+    ],
+    [
+      'a machine pauses within pause_tolerance',
+      {
+        standbys: { b: stalledUntil(10_000), c: fast },
+        ...silent(['b'], true, 10_000),
+        config: { ...config, kornak: { pause_tolerance: 5 } },
+      },
+    ],
+  ])('/sync is unchanged if %s', ([, more]) => {
+    expect(lead({ ...quorum, ...more })).toMatchObject({ changes: [], written: [], codes: [] });
+  });
+
+  test('a removed voter returns when it has worked for 5 s, and later each time', () => {
+    const twice: Pace = (ms) => (ms < 30_000 ? stalledUntil(15_000)(ms) : ms < 40_000 ? 30_000 : ms);
+    const { written, afterMs } = lead({ ...quorum, standbys: { b: twice, c: fast }, forMs: 60_000 });
+    expect(written).toEqual(['c', 'b,c', 'c', 'b,c']);
+    expect([afterMs[1], afterMs[3]].map((ms = 0) => Math.round((ms + FAULT_MS) / 5_000) * 5)).toEqual([20, 50]);
+  });
+
+  test('a removed standby that streams returns at once if the last voter stalls', () => {
+    const { changes, afterMs, written } = lead({
+      ...quorum,
+      standbys: { b: fast, c: from(15_000) },
+      ...silent(['b'], true),
+    });
+    expect([changes, written]).toEqual([
+      ['ANY 1 (c)', 'ANY 1 (b,c)'],
+      ['c', 'b,c'],
+    ]);
+    expect((afterMs[1] ?? Infinity) + FAULT_MS).toBeLessThan(16_000);
+  });
+
+  test('a stalled standby does not return because the last voter stalls too', () => {
+    expect(lead({ ...quorum, standbys: { b: stalled, c: from(15_000) } }).written).toEqual(['c']);
+  });
+
+  test.for<[string, Partial<Scene>, string[]]>([
+    ['both standbys', {}, ['b', 'c']],
+    ['none that Patroni runs', { data: { b: { kornak: undefined } } }, ['c']],
+    ['none in maintenance mode', { config: { ...config, pause: true } }, []],
+    ['none if it cannot be spared', { standbys: { b: fast } }, []],
+    ['none in priority mode', { config: {}, names: 'b' }, []],
+  ])('the leader checks the agents of %s', ([, more, names]) => {
+    expect(lead({ ...quorum, ...more, forMs: 1 }).checked?.map(({ name }) => name)).toEqual(names);
   });
 });
 

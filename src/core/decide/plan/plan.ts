@@ -8,6 +8,7 @@ import { boundByStartMs } from '../questions/election/grants.ts';
 import { leaderToWatch } from '../questions/election/revocable.ts';
 import { untilSilentMs } from '../questions/election/suspicion.ts';
 import { serverToInspect } from '../questions/election/unguarded-leader.ts';
+import { agentsToCheck } from '../questions/leader/checked-agents.ts';
 import { isIsolatedNow, mayBeReplaced } from '../questions/lease/isolation.ts';
 import { leaseVerdict } from '../questions/lease/verdict.ts';
 import { untilRestartMs } from '../questions/server/restart-request.ts';
@@ -43,6 +44,7 @@ export function planOf(ctx: Context, after: Context, ruling: Ruling, { published
     watch: leaderToWatch(ctx),
     publish: published.data,
     probe,
+    checkAgents: agentsToCheck(ctx),
     inspect: serverToInspect(ctx),
     ...checkWork(ctx),
     archive: archiveUse(ctx),

@@ -5,12 +5,12 @@ import { holdsCommits } from '../../model/alone.ts';
 import type { Member, SyncState } from '../../model/cluster.ts';
 import { drawbackOf } from '../../model/fitness.ts';
 import type { Memory } from '../../model/memory.ts';
-import { type LagWatch, NO_LAG } from '../../model/memory/sync.ts';
+import { type LagWatch, NO_LAG, type VoterWatch } from '../../model/memory/sync.ts';
 import type { Step } from '../../model/plan.ts';
 import { allowsSite } from '../../model/sites.ts';
 import { syncPriority } from '../../model/sync-tags.ts';
 import { isNeverLeader } from '../../model/tags.ts';
-import { scheduledMs } from '../../model/timestamp.ts';
+import { isJudging } from '../../sync/failing-voters.ts';
 import { isMeasuring, silentStandbys, watchLag } from '../../sync/laggards.ts';
 import { chosenStandbys, planSync } from '../../sync/plan-sync.ts';
 import { deadStandbys, noteStalls, type Stalls, suspects } from '../../sync/stalled.ts';
@@ -29,13 +29,17 @@ import {
   runningOthers,
 } from '../questions/members/sync-standbys.ts';
 import { withLoadersLast } from '../questions/slots/copy-turn.ts';
+import { isSwitchoverDue } from '../questions/switchover/due.ts';
 import { expectsStandby, withRequiredStandby } from './required-standby.ts';
 import { awaitReconnection } from './reconnecting.ts';
 import type { Task, Leading } from './task.ts';
 import { noteUnread, unreadEvents } from './unread-settings.ts';
+import { removalEvents, votersNow } from './voter-watch.ts';
 
 /** An outgoing voter stays for a replica that has at most this much WAL left to fetch. */
 const CATCH_UP_BYTES = 256n * 2n ** 20n;
+/** How long commits go on waiting for a stalled standby, so that /sync is not empty before its replacement has joined. */
+const KEEP_STALLED_MS = 1_500;
 
 /** If two member names map to the same slot name, their acknowledgements cannot be distinguished. */
 function hasOwnSlot(ctx: Context, name: string): boolean {
@@ -116,17 +120,12 @@ function inputOf(leadership: Leading, stalls: Stalls): SyncInput {
   };
 }
 
-/** The checkpoint of a switchover can delay its candidate, which must stay in /sync. */
-function isSwitchoverDue({ view, obs }: Context): boolean {
-  const request = view?.failover.value;
-  return request !== undefined && (scheduledMs(request) ?? 0) <= obs.wallMs;
-}
-
 function lagNow({ ctx, held, primary }: Leading, input: SyncInput): LagWatch {
   if (input.mode === 'off') return NO_LAG;
   const { names, count } = parseSyncNames(primary.sync.names);
   const standbys = acknowledgingStandbys({ ...input, voters: [] });
   const before = ctx.mem.lagWatch.term === held.term ? ctx.mem.lagWatch : NO_LAG;
+  // The checkpoint of a switchover can delay its candidate, which must stay in /sync.
   if (isSwitchoverDue(ctx)) return before;
   const watch = watchLag(before, {
     nowMs: ctx.nowMs,
@@ -141,6 +140,14 @@ function lagNow({ ctx, held, primary }: Leading, input: SyncInput): LagWatch {
     chosenWith: (laggards) => chosenStandbys({ ...input, laggards }),
   });
   return watch === before ? before : { ...watch, term: held.term };
+}
+
+/** The wait has a limit, because a WAL sender that hangs would keep the replacement out of /sync. */
+function stalledToKeep({ nowMs }: Context, input: SyncInput, { laggards, replacedMs }: LagWatch): readonly string[] {
+  if (!input.strict || nowMs - (replacedMs.at(-1) ?? -Infinity) >= KEEP_STALLED_MS) return [];
+  return acknowledgingStandbys({ ...input, voters: [] })
+    .map(({ name }) => name)
+    .filter((name) => laggards.has(name));
 }
 
 const LAG_TEXT = {
@@ -223,8 +230,13 @@ function remembered(move: SyncMove | undefined, nowMs: number): Partial<Memory> 
   };
 }
 
-function isQuiet({ syncWatch, lagWatch }: Memory, stalls: Stalls, lag: LagWatch): boolean {
-  if (stalls.size > 0 || lag !== lagWatch) return false;
+function isQuiet(
+  { syncWatch, lagWatch, voterWatch }: Memory,
+  stalls: Stalls,
+  lag: LagWatch,
+  voters: VoterWatch,
+): boolean {
+  if (stalls.size > 0 || lag !== lagWatch || voters !== voterWatch) return false;
   return syncWatch.stalls.size === 0 && !syncWatch.strictHeld && syncWatch.unread === undefined;
 }
 
@@ -236,16 +248,28 @@ function standbysToProbe({ obs, nowMs }: Context, stalls: Stalls): readonly stri
   });
 }
 
+/** The change waits for something that may happen at any moment. */
+function mayProceed(ctx: Context, move: SyncMove | undefined): boolean {
+  return move !== undefined && (move.holds !== true || expectsStandby(ctx));
+}
+
 /** Maintains `synchronous_standby_names` and /sync: which standbys commits wait for, and which may be promoted. */
 export function syncTask(leadership: Leading): Task | undefined {
   const { ctx } = leadership;
   const waiting = awaitReconnection(leadership, runningOthers(ctx));
   if (waiting !== undefined) return waiting;
   const syncStalls = stallsNow(leadership);
-  const input = withLoadersLast(ctx, inputOf(leadership, syncStalls));
+  const observed = withLoadersLast(ctx, inputOf(leadership, syncStalls));
+  const voterWatch = votersNow(leadership, observed);
+  const input = { ...observed, failing: [...voterWatch.removed.keys()] };
   const lagWatch = lagNow(leadership, input);
-  const move = withRequiredStandby(leadership, input, planSync({ ...input, laggards: lagWatch.laggards }));
-  if (move === undefined && isQuiet(ctx.mem, syncStalls, lagWatch)) return undefined;
+  const planned = planSync({
+    ...input,
+    laggards: lagWatch.laggards,
+    keepsStalled: stalledToKeep(ctx, input, lagWatch),
+  });
+  const move = withRequiredStandby(leadership, input, planned);
+  if (move === undefined && isQuiet(ctx.mem, syncStalls, lagWatch, voterWatch)) return undefined;
   const steps = move === undefined ? [] : stepsOf(leadership, move);
   const unread = noteUnread(move, ctx.mem, ctx.nowMs);
   return {
@@ -256,14 +280,15 @@ export function syncTask(leadership: Leading): Task | undefined {
     memory: {
       syncWatch: { stalls: syncStalls, strictHeld: move?.holds === true, leaving: undefined, unread },
       lagWatch,
+      voterWatch,
       ...remembered(move, ctx.nowMs),
     },
     events: [
       ...replacementEvents(leadership, lagWatch),
+      ...removalEvents(ctx, voterWatch),
       ...(move === undefined ? [] : eventsOf(ctx, move)),
       ...unreadEvents(unread, ctx.mem),
     ],
-    soon:
-      steps.length > 0 || isMeasuring(lagWatch) || (move !== undefined && (move.holds !== true || expectsStandby(ctx))),
+    soon: steps.length > 0 || isMeasuring(lagWatch) || isJudging(voterWatch, ctx.nowMs) || mayProceed(ctx, move),
   };
 }

@@ -71,6 +71,31 @@ export const NO_LAG: LagWatch = {
   replacedMs: [],
 };
 
+/** A standby that has not flushed all WAL, and has been at `lsn` since `sinceMs`. */
+export interface VoterStall {
+  readonly lsn: Lsn;
+  readonly sinceMs: number;
+  /** Since when enough other voters have been ahead of it and working. */
+  readonly aloneSinceMs: number | undefined;
+}
+
+/** Why a standby is kept out of /sync, and when it last showed a fault. */
+export interface Removal {
+  readonly cause: 'stalled' | 'silent';
+  readonly failedMs: number;
+}
+
+/** Which standbys could not vote in an election, in one term in quorum mode. The maps are by member name. */
+export interface VoterWatch {
+  readonly term: number | undefined;
+  readonly stalls: ReadonlyMap<string, VoterStall>;
+  readonly removed: ReadonlyMap<string, Removal>;
+  /** The recent removals. */
+  readonly removedMs: readonly { readonly name: string; readonly atMs: number }[];
+}
+
+export const NO_FAILING_VOTERS: VoterWatch = { term: undefined, stalls: new Map(), removed: new Map(), removedMs: [] };
+
 /** Synchronous replication. */
 export interface SyncMemory {
   readonly syncMark: SyncMark | undefined;
@@ -84,6 +109,7 @@ export interface SyncMemory {
   readonly synchronousCommit: string | undefined;
   readonly syncWatch: SyncWatch;
   readonly lagWatch: LagWatch;
+  readonly voterWatch: VoterWatch;
   /** Since when a primary that cannot be queried has had too few streaming standbys in /sync. */
   readonly votersMissedMs: number | undefined;
   /** The sum of those standbys' replay positions, and since when it has been the same. */
@@ -100,6 +126,7 @@ export const INITIAL_SYNC_MEMORY: SyncMemory = {
   synchronousCommit: undefined,
   syncWatch: { stalls: new Map(), strictHeld: false, leaving: undefined },
   lagWatch: NO_LAG,
+  voterWatch: NO_FAILING_VOTERS,
   votersMissedMs: undefined,
   votersReplay: undefined,
   votingStandbys: [],

@@ -41,3 +41,14 @@ test('a standby stays in /sync until a preferred one is there', () => {
 test('a standby that is still starting after a major upgrade stays until a faster one is there', () => {
   expect(votersWritten({ expected: new Set(['b', 'c']) }, ['c'])).toEqual(['b,c', 'c']);
 });
+
+describe('in quorum mode, where commits require a standby, the last voter has failed', () => {
+  const failed = { mode: 'quorum', strict: true, members: [syncMember('b'), syncMember('c')] } as const;
+
+  test('it stays in /sync until a removed standby has returned', () => {
+    expect(votersWritten({ ...failed, failing: ['c'] }, ['c'])).toEqual(['b,c', 'c']);
+  });
+  test('it leaves first if its data is about to be replaced', () => {
+    expect(votersWritten({ ...failed, leaving: new Set(['b']) }, ['c'])).toEqual(['', 'c']);
+  });
+});

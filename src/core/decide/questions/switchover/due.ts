@@ -16,6 +16,12 @@ export function dueOf(ctx: Context, request: FailoverRequest): 'now' | 'later' |
   return ctx.obs.wallMs - atMs > LIMITS.staleScheduleLoops * ctx.config.loopWaitMs ? 'stale' : 'now';
 }
 
+/** A request exists, and its time has come. */
+export function isSwitchoverDue({ view, obs }: Context): boolean {
+  const request = view?.failover.value;
+  return request !== undefined && (scheduledMs(request) ?? 0) <= obs.wallMs;
+}
+
 /** A switchover that began in time does not become stale during the wait for replay, or the checkpoint before the stop. */
 function hasBegun({ held, view, nowMs, mem: { checkpointedFor, replayTarget } }: Context): boolean {
   if (held === undefined || view === undefined) return false;
