@@ -1,13 +1,15 @@
 #!/bin/sh
 # Runs pgBackRest for one repository, and is the archive_command. Kornak overwrites changes to an installed copy.
 # Usage: pgbackrest archive-push PATH | stop-archiver | ARGUMENT...
-# Settings: DIR, CONFIG, COMMAND (quoted words), REPOSITORIES (1 or 2), QUEUE_MAX_BYTES (0: no limit), HELD_MAX_BYTES,
+# Settings: DIR, STANZA, CONFIG, COMMAND (quoted words), REPOSITORIES (1 or 2), QUEUE_MAX_BYTES (0: no limit), HELD_MAX_BYTES,
 #   DROPS_WAL (true or false)
 
 # shellcheck disable=SC3046,SC3051 # Kornak replaces the line with that file.
 source ./wal-room.sh
 # shellcheck disable=SC3046,SC3051 # Kornak replaces the line with that file.
 source ./restore-skip.sh
+# shellcheck disable=SC3046,SC3051 # Kornak replaces the line with that file.
+source ./fork-conflict.sh
 
 # Reports $file as archived. PostgreSQL counts that as a success, so a file tells Kornak otherwise. A dropped history
 # file stays in pg_wal, and is archived at the next search for gaps.
@@ -80,6 +82,13 @@ if [ "$1" = stop-archiver ]; then
   done
   exec rm -rf "$DIR"/spool/archive/*/out
 fi
+
+# pgBackRest has recorded a refusal in its spool, and PostgreSQL now tries again. Options may precede the command.
+previous=
+for word; do
+  [ "$previous" != archive-push ] || settle_fork_conflict "$word"
+  previous=$word
+done
 
 # PGBACKREST_ variables would override this member's configuration and stanza.
 eval "set -- $COMMAND \"\$@\""

@@ -30,6 +30,7 @@ export function wrapperScript(
   const { dir, env, program } = place;
   return shellFile('features/backup/member/pgbackrest.sh', {
     DIR: dir,
+    STANZA: place.stanza,
     CONFIG: configFiles(dir).config,
     COMMAND: shellCommand(...assignments(env), program, ...configArguments(place)),
     REPOSITORIES: isPaired ? 2 : 1,
