@@ -6,12 +6,14 @@ import { REPLICATION_ERRORS } from '../../errors/replication.ts';
 import { shellCommand } from '../../system/shell-quote.ts';
 
 const ON_PRIMARY = 'on the primary, as a superuser';
+/** The standbys that the commit would wait for may be the ones that cannot log in. */
+const WITHOUT_STANDBY = 'SET synchronous_commit = local';
 
 export function loginRepair(member: string, login: RefusedLogin): { readonly fix: string; readonly command: string } {
   const { purpose, server, cause, database } = login;
   const role = identifier(login.user);
   const psql = (...statements: readonly string[]): string =>
-    shellCommand('psql', '-d', database, ...statements.flatMap((statement) => ['-c', statement]));
+    shellCommand('psql', '-d', database, ...[WITHOUT_STANDBY, ...statements].flatMap((statement) => ['-c', statement]));
   if (cause === 'hba') {
     const line = `host ${purpose === 'replication' ? purpose : identifier(database)} ${role} ADDRESS scram-sha-256`;
     return {

@@ -65,7 +65,7 @@ export const GENERAL_ERRORS = {
   roleMissing: defineError({
     code: 'KN5013',
     message: 'the role is missing or lacks privileges on the upstream: {detail}',
-    hint: 'on the primary, create the role that postgresql.authentication.{section} names and grant its privileges',
+    hint: 'on the primary, run "SET synchronous_commit = local", and in that session create the role that postgresql.authentication.{section} names and grant its privileges',
   }),
   upstreamSlotMissing: defineError({
     code: 'KN5014',

@@ -115,10 +115,13 @@ for (const version of [13, 15, 18])
       ['rewind', 'role', 'ALTER ROLE rewinder NOLOGIN'],
       ['rewind', 'connect', 'REVOKE CONNECT ON DATABASE postgres FROM PUBLIC'],
       ['rewind', 'functions', 'REVOKE EXECUTE ON FUNCTION pg_stat_file(text, boolean) FROM rewinder'],
-    ] as const)('the printed command repairs a %s login (%s)', async (purpose, cause, damage) => {
+    ] as const)('the printed command repairs a %s login (%s) while commits wait', async (purpose, cause, damage) => {
       const { port, superuser, replication } = a.options;
       const watch = new LoginWatch(a.options, () => undefined);
-      await a.sql(damage);
+      await a.sql(damage, "ALTER SYSTEM SET synchronous_standby_names = 'b'", 'SELECT pg_reload_conf()');
+      onTestFinished(
+        async () => void (await a.sql('ALTER SYSTEM RESET synchronous_standby_names', 'SELECT pg_reload_conf()')),
+      );
       expect(await watch.tryNow([target(purpose)])).toMatchObject([{ cause }]);
       expect(watch.refused).toEqual([]);
       await watch.tryNow([target(purpose)]);
@@ -131,7 +134,12 @@ for (const version of [13, 15, 18])
       };
       // Without a terminal, psql reads the new password from its standard input.
       const input = cause === 'password' ? `${replication.password?.reveal()}\n`.repeat(2) : '';
-      execFileSync('setsid', ['-w', 'sh', '-c', command], { env: { ...process.env, ...login }, input, stdio: 'pipe' });
+      execFileSync('setsid', ['-w', 'sh', '-c', command], {
+        env: { ...process.env, ...login },
+        input,
+        stdio: 'pipe',
+        timeout: 20_000,
+      });
       expect(await watch.tryNow([target(purpose)])).toEqual([]);
       expect(watch.refused).toEqual([]);
     });
