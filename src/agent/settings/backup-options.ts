@@ -5,6 +5,7 @@ import { delimiter, resolve } from 'node:path';
 import {
   ARCHIVE_NOTES,
   archivingCommands,
+  stopUploadsCommand,
   BACKUP_SCRIPTS,
   backupDirOf,
   cloneCommand,
@@ -34,6 +35,7 @@ export function withBackups(options: PostgresOptions, { document, shared }: InEf
   return {
     ...options,
     archiving: () => (canArchive() ? archivingCommands(dir) : undefined),
+    stopUploadsCommand: stopUploadsCommand(dir),
     archiveFiles: {
       script: `${dir}/${BACKUP_SCRIPTS.restoreWal}`,
       skip: `${dir}/${ARCHIVE_NOTES.skip}`,

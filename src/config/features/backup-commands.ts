@@ -1,6 +1,6 @@
 // The commands through which PostgreSQL and the agent use the scripts that the backup feature writes. The scripts need neither the
 // agent nor the feature host to be running.
-import { commandQuote } from '../../system/shell-quote.ts';
+import { commandQuote, shellQuote } from '../../system/shell-quote.ts';
 
 export const BACKUP_SCRIPTS = { pgbackrest: 'pgbackrest', restoreWal: 'restore-wal', clone: 'clone' } as const;
 
@@ -39,6 +39,12 @@ export function archivingCommands(dir: string): Readonly<Record<'archive_command
     archive_command: `${run(BACKUP_SCRIPTS.pgbackrest)} archive-push "%p"`,
     restore_command: `${run(BACKUP_SCRIPTS.restoreWal)} %f "%p"`,
   };
+}
+
+/** For both repositories. The second one's script is in a subdirectory. */
+export function stopUploadsCommand(dir: string): string {
+  const scripts = ['', '/*'].map((below) => `${shellQuote(dir)}${below}/${BACKUP_SCRIPTS.pgbackrest}`).join(' ');
+  return `for script in ${scripts}; do [ ! -f "$script" ] || sh "$script" stop-archiver || exit; done`;
 }
 
 /** Leaves its process ID, and waits until the feature host has recorded the clone and written a script for the current backup. */

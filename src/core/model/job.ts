@@ -17,6 +17,12 @@ export interface FollowTarget {
   readonly remote?: { readonly applicationName: string };
 }
 
+/** For the jobs by which a member rejoins. */
+export interface Awaited {
+  /** The leader's commits wait for this member, so a slow archive gets little time. */
+  readonly isAwaited?: true;
+}
+
 /** The settings that apply in addition to the local configuration. All of them are written before a start. */
 export interface ServerSettings {
   /** Dynamic configuration's `postgresql.parameters`. */
@@ -80,7 +86,7 @@ export type Job =
   /** `isPlanned`: it was stopped on purpose, so `primary_start_timeout` does not count. */
   | { readonly kind: 'startPrimary'; readonly settings: ServerSettings; readonly isPlanned?: true }
   /** Starts read-only; with an upstream it streams from there. Done once connections are accepted. */
-  | {
+  | (Awaited & {
       readonly kind: 'startStandby';
       readonly follow: FollowTarget | undefined;
       readonly settings: ServerSettings;
@@ -88,7 +94,7 @@ export type Job =
       readonly keepUpstream?: true;
       /** Starts with at least twice the primary's `max_locks_per_transaction`. */
       readonly needsLockRoom?: true;
-    }
+    })
   /** Changes or removes the upstream of a running standby with a reload. */
   | {
       readonly kind: 'follow';
@@ -158,14 +164,14 @@ export type Job =
       readonly startWithinMs: number;
     }
   /** Runs crash recovery in single-user mode, so that pg_control shows where a crashed primary's WAL ends. */
-  | { readonly kind: 'recoverCrash' }
+  | (Awaited & { readonly kind: 'recoverCrash' })
   /** Finds how far a crashed primary's WAL can be read. It changes nothing. */
   | { readonly kind: 'checkWal' }
   /**
    * Records the data that is about to be discarded, and saves its WAL if there is space. Asks the leader's server where the
    * histories diverge. A repeated job reuses its record.
    */
-  | {
+  | (Awaited & {
       readonly kind: 'recordDivergence';
       readonly from: FollowTarget;
       readonly cause: DivergenceCause;
@@ -175,16 +181,16 @@ export type Job =
       /** The leader should have had the diverged WAL: keep the data until an operator discards the record. */
       readonly protect?: boolean;
       readonly mayBeAcknowledged: boolean;
-    }
+    })
   /** Runs pg_rewind against the primary. `record` is the divergence record for the data that it discards. */
-  | {
+  | (Awaited & {
       readonly kind: 'rewind';
       readonly from: FollowTarget;
       readonly settings: ServerSettings;
       readonly record: string;
       /** The source is a standby itself. */
       readonly fromStandby?: true;
-    }
+    })
   /** `beforeStop`: repeat it until little is left for the shutdown checkpoint. */
   | { readonly kind: 'checkpoint'; readonly beforeStop?: true }
   /** Briefly stops a standby, copies the leader's logical slots into its data directory, and starts it as a standby of `follow`. */

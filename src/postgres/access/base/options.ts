@@ -56,6 +56,8 @@ export interface PostgresOptions {
   readonly recoveryConf?: Readonly<Record<string, unknown>> | undefined;
   /** archive_command and restore_command of Kornak's own backups, if they are configured. Any setting of the user's wins. */
   readonly archiving?: (() => Readonly<Record<string, string>> | undefined) | undefined;
+  /** A shell command that ends the background uploads of that archive_command. */
+  readonly stopUploadsCommand?: string;
   /** The paths of that restore_command's script, and of the notes that keep a change of leader from waiting for it. */
   readonly archiveFiles?: Readonly<Record<'script' | 'skip' | 'timelines' | 'leader' | 'foreign', string>>;
   /** Settings for the current role, which override all of the above. */

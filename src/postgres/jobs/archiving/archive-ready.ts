@@ -1,7 +1,8 @@
 import { readdir, rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import type { Awaited } from '../../../core/model/job.ts';
 import type { WalPosition } from '../../../core/model/lsn.ts';
-import { atMost } from '../../../system/deadline.ts';
+import { atMost, isOver } from '../../../system/deadline.ts';
 import { confPathOf, programIn } from '../../access/base/options.ts';
 import { runProgram } from '../../../system/run-program.ts';
 import { segmentName, segmentSize } from '../../access/formats/wal-segments.ts';
@@ -10,6 +11,10 @@ import { exists } from '../../../system/write-file.ts';
 
 const ONE_SEGMENT_MS = 60_000;
 const ALL_SEGMENTS_MS = 600_000;
+/** For an archive that may hang, where the WAL has another way into it or commits are waiting. */
+const STALLED_MS = 10_000;
+/** All the time that Kornak's own archive gets while commits are waiting. */
+const AWAITED_MS = 2_000;
 const TRIES = 2;
 const STATUS_DIR = 'pg_wal/archive_status';
 
@@ -36,30 +41,58 @@ export function archiveFile(context: ShellContext, command: string, path: string
   return runShell(context, filled(command, { p: path, f: basename(path) }));
 }
 
-function forOneSegment(context: ShellContext): ShellContext {
-  return { ...context, deadline: atMost(context.deadline, ONE_SEGMENT_MS) };
+function limitedTo(context: ShellContext, limitMs: number): ShellContext {
+  return { ...context, deadline: atMost(context.deadline, limitMs) };
+}
+
+/**
+ * With Kornak's own backups, the other members keep unarchived WAL and fill the gap. For any other archive this may be the
+ * last chance, so it continues for as long as it stores files.
+ */
+function limitsFor(isOwn: boolean, { isAwaited }: Awaited): { readonly oneMs: number; readonly allMs: number } {
+  return {
+    oneMs: isOwn || isAwaited === true ? STALLED_MS : ONE_SEGMENT_MS,
+    allMs: isOwn && isAwaited === true ? AWAITED_MS : ALL_SEGMENTS_MS,
+  };
+}
+
+/** Undefined if the server does not archive. */
+async function archiveCommand(context: ShellContext): Promise<string | undefined> {
+  const command = await serverSetting(context, 'archive_command');
+  const mode = await serverSetting(context, 'archive_mode');
+  return command === '' || mode === 'off' || mode === undefined ? undefined : command;
+}
+
+/** pgBackRest uploads in the background, and would store a file that pg_rewind has overwritten meanwhile. */
+async function stopUploads(context: JobContext): Promise<void> {
+  const command = context.options.stopUploadsCommand;
+  const failure = command === undefined ? undefined : await runShell(limitedTo(context, STALLED_MS), command);
+  if (failure !== undefined) context.options.note?.(`could not stop the uploads of WAL: ${failure}`, 'WARNING');
 }
 
 /**
  * Archives the WAL that a stopped server had not archived. After a rewind no other server may have it, and the archive
  * would have a gap. Stops with a warning at the first failure, and leaves the rest for the archiver.
  */
-export async function archiveReady(context: JobContext): Promise<void> {
+export async function archiveReady(context: JobContext, job: Awaited): Promise<void> {
   const { options } = context;
   const ready = await readyFiles(options.dataDir);
   if (ready.length === 0) return;
-  const command = await serverSetting(context, 'archive_command');
-  const mode = await serverSetting(context, 'archive_mode');
-  if (command === undefined || command === '' || mode === 'off' || mode === undefined) return;
-  const limit = atMost(context.deadline, ALL_SEGMENTS_MS);
+  const command = await archiveCommand(context);
+  if (command === undefined) return;
+  const isOwn = command === options.archiving?.()?.['archive_command'];
+  const { oneMs, allMs } = limitsFor(isOwn, job);
+  const limited = limitedTo(context, allMs);
+  options.note?.(`archiving the WAL that PostgreSQL has left: ${ready.length} files, starting with ${ready[0]}`);
   for (const [index, name] of ready.entries()) {
     context.progress(`archiving ${name}`, Math.floor((100 * index) / ready.length));
-    const failure = await archiveOne({ ...context, deadline: limit }, command, name);
+    const failure = await archiveOne(limitedTo(limited, oneMs), command, name);
     if (failure !== undefined) {
       options.note?.(
         `could not archive ${ready.length - index} WAL segments, starting with ${name}: ${failure}`,
         'WARNING',
       );
+      if (isOwn) await stopUploads(context);
       return;
     }
     await markArchived(options.dataDir, name);
@@ -71,24 +104,23 @@ export async function archiveReady(context: JobContext): Promise<void> {
  * would never reach the shutdown checkpoint.
  */
 export async function archiveEnd(context: JobContext, at: WalPosition): Promise<void> {
-  await archiveReady(context);
-  const command = await serverSetting(context, 'archive_command');
-  const mode = await serverSetting(context, 'archive_mode');
-  if (command === undefined || command === '' || mode === 'off' || mode === undefined) return;
+  await archiveReady(context, {});
+  const command = await archiveCommand(context);
+  if (command === undefined) return;
   const bytes = await segmentSize(join(context.options.dataDir, 'pg_wal'));
   if (bytes === undefined) return;
   const name = segmentName(at.timeline, at.lsn, bytes);
   context.progress(`archiving ${name}`);
-  const failure = await archiveOne(context, command, name);
+  const failure = await archiveOne(limitedTo(context, ONE_SEGMENT_MS), command, name);
   const segment = `WAL segment ${name}, which holds the shutdown checkpoint`;
   if (failure === undefined) context.options.note?.(`archived ${segment}`);
   else context.options.note?.(`could not archive ${segment}: ${failure}`, 'WARNING');
 }
 
-async function archiveOne(context: JobContext, command: string, name: string): Promise<string | undefined> {
+async function archiveOne(context: ShellContext, command: string, name: string): Promise<string | undefined> {
   for (let attempt = 1; ; attempt += 1) {
-    const failure = await archiveFile(forOneSegment(context), command, join('pg_wal', name));
-    if (failure === undefined || attempt === TRIES) return failure;
+    const failure = await archiveFile(context, command, join('pg_wal', name));
+    if (failure === undefined || attempt === TRIES || isOver(context.deadline)) return failure;
   }
 }
 
@@ -113,7 +145,9 @@ export async function fetchFromArchive(context: JobContext, name: string): Promi
   if (command === undefined || command === '') return false;
   const path = join('pg_wal', name);
   context.progress(`fetching ${name} from the archive`);
-  return (await runShell(forOneSegment(context), filled(command, { p: path, f: name, r: name }))) === undefined;
+  return (
+    (await runShell(limitedTo(context, ONE_SEGMENT_MS), filled(command, { p: path, f: name, r: name }))) === undefined
+  );
 }
 
 /** Reads a setting from the files of a stopped server. Returns undefined if that fails. */

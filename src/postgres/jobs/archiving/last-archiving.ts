@@ -15,6 +15,8 @@ const KILL_MS = 1_000;
 const ARCHIVING_MS = 120_000;
 /** The wait when there is no other leader, so that this member must start soon. */
 const ALONE_MS = 1_000;
+/** The wait when the new leader's commits need this member. */
+const AWAITED_MS = 5_000;
 
 /** Matches with or without `cluster_name`. */
 const ARCHIVER = /^postgres: (?:.*: )?archiver(?: (?:archiving|last was|failed on) \S+)?$/;
@@ -65,7 +67,8 @@ function hasOnlyArchiver(postmaster: PostmasterId, wasPrimary: boolean): boolean
 
 function patienceMs(job: Job): number {
   const isAlone = job.kind === 'startPrimary' || (job.kind === 'startStandby' && job.follow === undefined);
-  return isAlone ? ALONE_MS : ARCHIVING_MS;
+  if (isAlone) return ALONE_MS;
+  return 'isAwaited' in job ? AWAITED_MS : ARCHIVING_MS;
 }
 
 /** Before a job uses the directory, gives the archiver of the stopped server a limited time to finish. */

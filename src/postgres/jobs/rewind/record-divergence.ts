@@ -30,7 +30,7 @@ import { summarize, WalSummary } from './wal-summary.ts';
 import { ensureDirectory, exists, syncAll, syncDirectory } from '../../../system/write-file.ts';
 import { assertStopped, type JobContext } from '../context/job-context.ts';
 import { whyAhead } from './ahead-of-leader.ts';
-import { rewindLogin } from '../context/rewind-login.ts';
+import { rewindPlace } from '../context/rewind-login.ts';
 import { sharesEnd } from './shares-end.ts';
 
 type RecordDivergence = Extract<Job, { kind: 'recordDivergence' }>;
@@ -342,7 +342,7 @@ async function summaryOf(context: JobContext, ranges: readonly WalRange[], from:
   }
   const all = summary.relations();
   if (all.length > RELATIONS_MAX) notes.push(`${all.length - RELATIONS_MAX} more relations were modified`);
-  const leader = { ...from.upstream, database: options.database, login: rewindLogin(context) };
+  const leader = await rewindPlace(context, from.upstream);
   return {
     transactions: summary.records === 0 ? null : { committed: summary.committed, aborted: summary.aborted },
     relations: await namesOf(all.slice(0, RELATIONS_MAX), leader, deadline),

@@ -6,7 +6,7 @@ import { JobFailure, Unreached } from '../../access/base/job-failure.ts';
 import { type SqlConnection, withConnection } from '../../access/sql/sql-connection.ts';
 import { SqlFailure } from '../../access/base/sql-failure.ts';
 import type { JobContext } from '../context/job-context.ts';
-import { rewindLogin } from '../context/rewind-login.ts';
+import { rewindPlace } from '../context/rewind-login.ts';
 
 const STATE = `SELECT pg_is_in_recovery()::text AS recovering,
   CASE WHEN pg_is_in_recovery() THEN NULL
@@ -24,7 +24,7 @@ export async function readyRemote(context: JobContext, from: FollowTarget): Prom
   const failures: string[] = [];
   let isUnreached = true;
   for (const each of host.split(',')) {
-    const place = { host: each, port, database: context.options.database, login: rewindLogin(context) };
+    const place = await rewindPlace(context, { host: each, port });
     try {
       await withConnection(place, 'rewind', context.deadline, (sql) => ready(sql, context.deadline));
       return;

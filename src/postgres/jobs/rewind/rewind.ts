@@ -11,6 +11,7 @@ import { readRecord } from '../directories/divergence-archive.ts';
 import { JobFailure, Unprepared, Unreached } from '../../access/base/job-failure.ts';
 import { confPathOf } from '../../access/base/options.ts';
 import { forgetOwnFiles, restoreOwnFiles, saveOwnFiles } from '../directories/own-files.ts';
+import type { Login } from '../../../system/libpq-defaults.ts';
 import { type ProgramResult, programFailure } from '../../../system/run-program.ts';
 import { putStandbySignal } from '../../access/conf/signal-files.ts';
 import { clearUnfinished, markUnfinished } from '../../access/data/unfinished-mark.ts';
@@ -41,12 +42,13 @@ export async function rewind(context: JobContext, job: Rewind): Promise<JobFacts
   if (job.from.remote !== undefined) await readyRemote(context, job.from);
   await preparing(() => prepare(context, job));
   const pairs = { dbname: options.database, target_session_attrs: job.fromStandby === true ? undefined : 'read-write' };
-  const wanted = { login: rewindLogin(context), upstream: job.from.upstream, pairs };
+  const login = await rewindLogin(context, job.from.upstream);
+  const wanted = { login, upstream: job.from.upstream, pairs };
   const progress = { hasBegun: false };
   await withToolLogin(context, wanted, async (given) => {
     await markUnfinished(options, 'rewind');
     progress.hasBegun = true;
-    await runRewind(context, job, given);
+    await runRewind(context, job, login, given);
   }).catch((error: unknown) => {
     throw progress.hasBegun ? error : new Unprepared(postgresProblem(error), { cause: error });
   });
@@ -68,7 +70,7 @@ async function prepare(context: JobContext, job: Rewind): Promise<void> {
   // The logs are copied during the other steps, so that they usually add no time.
   const logs = keepLogs(options, job.record, context.deadline);
   try {
-    await archiveReady(context);
+    await archiveReady(context, job);
     await keepBacklog(context, 'replaced');
     await assertChecksumsFit(context, job.from);
     await saveOwnFiles(context);
@@ -77,10 +79,9 @@ async function prepare(context: JobContext, job: Rewind): Promise<void> {
   }
 }
 
-async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLogin): Promise<void> {
+async function runRewind(context: JobContext, job: Rewind, login: Login, { dsn, env }: ToolLogin): Promise<void> {
   const { options } = context;
   const { member, upstream } = job.from;
-  const login = rewindLogin(context);
   context.progress(`rewinding to ${member}`);
   const args = [
     `--target-pgdata=${options.dataDir}`,
@@ -111,7 +112,7 @@ async function runRewind(context: JobContext, job: Rewind, { dsn, env }: ToolLog
   const detail = programFailure(`pg_rewind to ${member} (${upstream.host}:${upstream.port})`, result);
   if (isUnprepared) throw new Unprepared(POSTGRES_ERRORS.rewindFailed({ detail }));
   if (UNREACHABLE.test(result.stderr)) throw new Unreached(POSTGRES_ERRORS.rewindSourceUnreachable({ detail }));
-  const section = options.rewind === undefined ? 'superuser' : 'rewind';
+  const section = login === options.rewind ? 'rewind' : 'superuser';
   throw new JobFailure(
     accessProblem(result.stderr, detail, login, section) ?? POSTGRES_ERRORS.rewindFailed({ detail }),
   );

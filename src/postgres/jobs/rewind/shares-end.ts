@@ -5,7 +5,7 @@ import { readAt } from '../../../system/read-range.ts';
 import { withConnection } from '../../access/sql/sql-connection.ts';
 import { segmentName, segmentSize } from '../../access/formats/wal-segments.ts';
 import type { JobContext } from '../context/job-context.ts';
-import { rewindLogin } from '../context/rewind-login.ts';
+import { rewindPlace } from '../context/rewind-login.ts';
 
 /**
  * Whether the leader's WAL contains the shutdown checkpoint that ends this directory's WAL. Two servers that were
@@ -22,7 +22,7 @@ export async function sharesEnd(context: JobContext, control: ControlData, from:
   const offset = begin % segmentBytes;
   const length = end - begin < segmentBytes - offset ? end - begin : segmentBytes - offset;
   const mine = await readAt(join(walDir, name), Number(offset), Number(length));
-  const place = { ...from.upstream, database: options.database, login: rewindLogin(context) };
+  const place = await rewindPlace(context, from.upstream);
   const text = `SELECT encode(pg_read_binary_file('pg_wal/${name}', ${offset}, ${length}, true), 'hex') AS bytes`;
   const theirs = await withConnection(place, 'divergence', deadline, (sql) => sql.value(text, 'bytes', deadline));
   return theirs === mine.toString('hex');

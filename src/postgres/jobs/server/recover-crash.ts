@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { JobFacts } from '../../../core/model/job.ts';
+import type { Awaited, JobFacts } from '../../../core/model/job.ts';
 import { WAL_KEEP_SIZE_SINCE } from '../../../core/settings/server-parameters.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
@@ -21,7 +21,7 @@ const SEGMENT_BYTES = 16 * 2 ** 20;
  * Runs crash recovery in single-user mode, so that pg_control shows where a crashed primary ended and pg_rewind accepts
  * it. Unarchived segments are kept: archive_mode is on, with a command that always fails.
  */
-export async function recoverCrash(context: JobContext): Promise<JobFacts> {
+export async function recoverCrash(context: JobContext, job: Awaited): Promise<JobFacts> {
   const { options, deadline } = context;
   assertStopped(context);
   if (await exists(join(options.dataDir, 'backup_label'))) {
@@ -29,7 +29,7 @@ export async function recoverCrash(context: JobContext): Promise<JobFacts> {
   }
   await assertRecoverable(options);
   await prepareFilledDirectory(options);
-  await archiveReady(context);
+  await archiveReady(context, job);
   context.progress('running crash recovery in single-user mode');
   const settings = {
     config_file: confPathOf(options),

@@ -10,7 +10,7 @@ import { putSlotFile, type SlotState, snapshotPath } from './slot-files.ts';
 import { type SqlConnection, withConnection } from '../../access/sql/sql-connection.ts';
 import { localPlace } from '../../access/sql/sql-places.ts';
 import { assertNotCancelled, type JobContext } from '../context/job-context.ts';
-import { rewindLogin } from '../context/rewind-login.ts';
+import { rewindPlace } from '../context/rewind-login.ts';
 import { startStandby } from '../server/start.ts';
 import { stop } from '../server/stop.ts';
 
@@ -68,8 +68,8 @@ async function roomForSlots({ options, deadline }: JobContext, { settings }: Cop
 
 /** Makes every check before the server is stopped. */
 async function readCopies(context: JobContext, { from, slots }: CopySlots, room: number): Promise<Copies> {
-  const { options, deadline } = context;
-  const place = { ...from.upstream, database: options.database, login: rewindLogin(context) };
+  const { deadline } = context;
+  const place = await rewindPlace(context, from.upstream);
   return await withConnection(place, 'slots', deadline, async (sql) => {
     await assertSource(context, from.member, sql);
     const states: SlotState[] = [];

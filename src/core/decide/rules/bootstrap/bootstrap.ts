@@ -363,13 +363,20 @@ function mayGoOn({ held, obs: { postgres } }: Context): boolean {
   return data.kind === 'cluster' || (data.kind === 'unreadable' && held !== undefined && postmaster !== undefined);
 }
 
+/** B30 acts when the delay after a failed job is over. */
+function awaitSetAside({ mem, nowMs }: Context, work: string): Ruling {
+  const wakeInMs = mem.holdOffMs - nowMs;
+  if (mem.asideRefused !== undefined)
+    return { ...asError(REPLICATION_ERRORS.cannotMoveAside({ work, detail: mem.asideRefused })), wakeInMs };
+  return { why: `the last ${work} did not finish; waiting to clear the data directory`, wakeInMs };
+}
+
 /** Rule B80. */
 export function waitForCluster(ctx: Context): Ruling | undefined {
   const { data } = ctx.obs.postgres;
   if (mayGoOn(ctx)) return undefined;
   if (data.kind === 'foreign') return asError(REPLICATION_ERRORS.dataDirectoryNotEmpty({ detail: data.what }));
-  if (data.kind === 'unfinished' && ctx.mem.asideRefused !== undefined)
-    return asError(REPLICATION_ERRORS.cannotMoveAside({ work: data.work, detail: ctx.mem.asideRefused }));
+  if (data.kind === 'unfinished') return awaitSetAside(ctx, data.work);
   if (data.kind === 'unreadable') return asError(REPLICATION_ERRORS.dataDirectoryUnreadable({ detail: data.why }));
   const who =
     ctx.view?.initialize.value === ''

@@ -24,6 +24,7 @@ import { LIMITS } from '../../context/limits.ts';
 import { asError, type Ruling, startJob } from '../../context/ruling.ts';
 import { leadsStandby } from '../../context/standby-cluster.ts';
 import { isVoter } from '../../questions/members/sync-standbys.ts';
+import { awaitedNow } from '../../questions/replica/needed-standby.ts';
 import { recordedHere, type RepairSource, repairSource, suspicionOf } from '../../questions/replica/repair-source.ts';
 
 /** The next step for a stopped member that cannot replicate with its current data. */
@@ -130,6 +131,7 @@ export function recordDivergence(ctx: Context): Ruling | undefined {
           // discard it.
           ...(it.cause !== 'reinitialize' && hasMissedWal(ctx, it.control) && { protect: true }),
           mayBeAcknowledged: ctx.config.synchronousMode === 'off' || ctx.config.standbyCluster !== undefined,
+          ...awaitedNow(ctx),
         },
         LIMITS.recordMs,
       ),
@@ -159,7 +161,7 @@ function rewindWhenReady(ctx: Context, because: string, id: string): Ruling {
     const why = `${because}; waiting for ${awaitedBeforeRewind(ctx)}`;
     return { why, level: 'DEBUG', ...healing(ctx, 'rewind', tries, why), wakeInMs: LIMITS.primaryQuietMs };
   }
-  const given = { from, settings: settingsWith(ctx, undefined), record: id };
+  const given = { from, settings: settingsWith(ctx, undefined), record: id, ...awaitedNow(ctx) };
   const job = { kind: 'rewind', ...given, ...(source.isStandby ? { fromStandby: true as const } : {}) } as const;
   const why = `${because}; running pg_rewind`;
   return { why, ...healing(ctx, 'rewind', tries, because), steps: [startJob(ctx, job, LIMITS.rewindMs)] };

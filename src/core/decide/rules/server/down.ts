@@ -16,6 +16,7 @@ import { allowsHandover } from '../../questions/election/handover.ts';
 import { isStartOverdue, startLimitText } from '../../questions/leader/start-overdue.ts';
 import { isFailoverPossible, mayOthersLead } from '../../questions/members/could-lead.ts';
 import { isVoter } from '../../questions/members/sync-standbys.ts';
+import { awaitedNow } from '../../questions/replica/needed-standby.ts';
 import { repairSource } from '../../questions/replica/repair-source.ts';
 import { upstreamForStart } from '../../questions/replica/unchecked-wal.ts';
 import { leaderToStartWith } from '../../questions/replica/whom-to-follow.ts';
@@ -173,7 +174,7 @@ export function recoverCrash(ctx: Context): Ruling | undefined {
   return (
     giveUpCrashRecovery(ctx) ?? {
       why: 'the former primary was not shut down cleanly; running crash recovery to find the end of its WAL',
-      steps: [startJob(ctx, { kind: 'recoverCrash' }, LIMITS.crashRecoveryMs)],
+      steps: [startJob(ctx, { kind: 'recoverCrash', ...awaitedNow(ctx) }, LIMITS.crashRecoveryMs)],
       wakeInMs: LIMITS.paceMs,
     }
   );
@@ -210,7 +211,7 @@ export function startStandby(ctx: Context): Ruling | undefined {
   const follow = upstreamForStart(ctx);
   const where = follow === undefined ? 'without an upstream' : `of ${follow.member}`;
   const needsLockRoom = ctx.mem.needsLockRoom && !ctx.mem.hasLockRoomFailed;
-  const job = { kind: 'startStandby', follow, settings: settingsWith(ctx, undefined) } as const;
+  const job = { kind: 'startStandby', follow, settings: settingsWith(ctx, undefined), ...awaitedNow(ctx) } as const;
   return {
     why: `starting PostgreSQL as a standby ${where}${needsLockRoom ? ", with twice the primary's max_locks_per_transaction" : ''}`,
     steps: [startJob(ctx, needsLockRoom ? { ...job, needsLockRoom } : job, LIMITS.startStandbyMs)],
