@@ -134,6 +134,7 @@ function kornakFields(capabilities: KornakCapabilities | undefined): Readonly<Re
     bound: capabilities.bound,
     resigned: capabilities.resigned,
     suspects: capabilities.suspects,
+    bypassed: capabilities.bypassed,
     replay_stall: capabilities.replayStall,
     synchronous_commit: synchronousCommit,
     healing,
@@ -181,6 +182,10 @@ function termsFrom(record: JsonRecord): Pick<KornakCapabilities, 'resigned' | 's
   return { ...(resigned !== undefined && { resigned }), ...(suspects !== undefined && { suspects }) };
 }
 
+function bypassedFrom(value: unknown): Pick<KornakCapabilities, 'bypassed'> {
+  return Array.isArray(value) ? { bypassed: value.filter((name) => typeof name === 'string') } : {};
+}
+
 function replayStallFrom(record: JsonRecord): Pick<KornakCapabilities, 'replayStall'> {
   const replayStall = REPLAY_STALLS.find((stall) => stall === textField(record, 'replay_stall'));
   return replayStall === undefined ? {} : { replayStall };
@@ -215,6 +220,7 @@ function capabilitiesFrom(value: unknown): KornakCapabilities | undefined {
     ...boundFrom(fieldOf(value, 'bound')),
     ...featureHostFrom(value),
     ...termsFrom(value),
+    ...bypassedFrom(fieldOf(value, 'bypassed')),
     ...fitnessIn(value),
     ...checksIn(value),
     ...walReportIn(value),

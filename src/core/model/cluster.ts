@@ -66,6 +66,8 @@ export interface KornakCapabilities {
   readonly resigned?: number;
   /** The term of a silent leader that this synchronous standby is about to replace. */
   readonly suspects?: number;
+  /** On a leader: the standbys that confirm no commits, so that their cascading replicas must stream from the leader. */
+  readonly bypassed?: readonly string[];
   /** Its WAL could not be checked after a recent crash. */
   readonly walUnchecked?: true;
   /** On a leader with logical slots: `catalog_xmin` by slot name. */

@@ -1,4 +1,5 @@
 import { POSTGRES_ERRORS } from '../../errors/postgres.ts';
+import type { Lsn } from './lsn.ts';
 
 /** The methods of repairing a replica, from the cheapest to the most expensive. */
 export type RepairStage = 'stream' | 'archive' | 'rewind' | 'clone';
@@ -70,6 +71,15 @@ export interface Detour {
   readonly term: number;
   /** The leader supplied no WAL. The member has returned to its upstream, and is cloned if that still lacks the WAL. */
   readonly hasFailed: boolean;
+}
+
+/** On a leader whose commits need a standby: the standbys that their cascading replicas must not stream from. */
+export interface Bypass {
+  readonly upstreams: readonly string[];
+  /** Since when no standby has confirmed commits. */
+  readonly waitingSinceMs: number | undefined;
+  /** The primary's position at the last observation. An upstream that reaches it has caught up. */
+  readonly flushLsn: Lsn;
 }
 
 /** The result of recording the data that is about to be discarded. */

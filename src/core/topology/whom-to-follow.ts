@@ -34,9 +34,16 @@ function isInCycle(topology: Topology, name: string): boolean {
   return false;
 }
 
+/** The leader's commits need a standby, and this one confirms none, whatever its member key says. */
+export function isBypassed({ members, leader }: Topology, name: string): boolean {
+  return members.find((member) => member.name === leader)?.data.kornak?.bypassed?.includes(name) === true;
+}
+
 /** Running and on the leader's timeline. A member on another timeline, or under repair, is not a safe upstream. */
-function isUsableUpstream({ members, leader }: Topology, upstream: Member): boolean {
+function isUsableUpstream(topology: Topology, upstream: Member): boolean {
+  const { members, leader } = topology;
   if (upstream.name === leader) return true;
+  if (isBypassed(topology, upstream.name)) return false;
   const timeline = members.find((member) => member.name === leader)?.data.timeline;
   const { state, role, connUrl } = upstream.data;
   if (state !== 'running' || role === 'primary' || connUrl === undefined) return false;

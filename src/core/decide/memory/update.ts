@@ -6,6 +6,7 @@ import type { EventDraft } from '../context/ruling.ts';
 import { suspicionNow } from '../questions/election/suspicion.ts';
 import { awaitedReplay } from '../questions/switchover/ready-to-stop.ts';
 import { replayTargetNow } from '../questions/switchover/replay-target.ts';
+import { noteBypass } from './note-bypass.ts';
 import { noteReportedSuspicion, noteStreamingPeers, withHolding } from './note-election.ts';
 import { noteAskedCheck, noteLink, noteLockout, noteMissedVoters, noteOpenCheck } from './note-leader-faults.ts';
 import { note } from './note.ts';
@@ -26,6 +27,7 @@ function withLeaderTrouble(ctx: Context): Context {
     askedCheck: noteAskedCheck(ctx),
     openCheck: noteOpenCheck(ctx),
     lockedOutMs: noteLockout(ctx),
+    bypass: noteBypass(ctx),
     ...noteMissedVoters(ctx),
   });
   return mem === ctx.mem ? ctx : { ...ctx, mem };

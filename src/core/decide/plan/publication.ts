@@ -18,6 +18,7 @@ const HEALTH = [
   'bound',
   'resigned',
   'suspects',
+  'bypassed',
   'walUnchecked',
   'synchronousCommit',
   'healing',

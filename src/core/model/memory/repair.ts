@@ -1,5 +1,5 @@
 import type { Problem } from '../../../errors/problem.ts';
-import type { Detour, Healing, Reclone, Recorded } from '../healing.ts';
+import type { Bypass, Detour, Healing, Reclone, Recorded } from '../healing.ts';
 import type { Lsn } from '../lsn.ts';
 
 /** A running standby has asked for its turn to be cloned. */
@@ -42,6 +42,7 @@ export interface RepairMemory {
   /** Since this member last streamed, PostgreSQL has been restarted to load its WAL receiver. */
   readonly restartedForLibrary: boolean;
   readonly detour: Detour | undefined;
+  readonly bypass: Bypass | undefined;
   /** The divergence record of the current repair, written before any data is discarded. */
   readonly recorded: Recorded | undefined;
   /** Why the last attempt to move the data directory aside failed. */
@@ -65,6 +66,7 @@ export const INITIAL_REPAIR_MEMORY: RepairMemory = {
   refetchedLsn: undefined,
   restartedForLibrary: false,
   detour: undefined,
+  bypass: undefined,
   recorded: undefined,
   asideRefused: undefined,
 };

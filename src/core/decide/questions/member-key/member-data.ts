@@ -1,11 +1,12 @@
 import { REQUIRE_STANDBY_CAPABILITY } from '../../../model/alone.ts';
-import type { KornakCapabilities, MemberData, MemberState } from '../../../model/cluster.ts';
+import type { KornakCapabilities, MemberData, MemberState, Tags } from '../../../model/cluster.ts';
 import { maxLsn } from '../../../model/lsn.ts';
 import { replicationStateOf } from '../../../model/replication-state.ts';
 import { scheduledRestartFields } from '../../../model/restart.ts';
 import { isOverwritten, isUpgradeRun, KEPT_TAG } from '../../../model/restore.ts';
 import { stateOfJob } from '../../../model/state-of-job.ts';
 import { tagsInEffect } from '../../../topology/detour.ts';
+import { isBypassed } from '../../../topology/whom-to-follow.ts';
 import type { Context } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import { leadsStandby } from '../../context/standby-cluster.ts';
@@ -151,6 +152,7 @@ function kornakOf(ctx: Context): KornakCapabilities {
     ...streamOfRejected(ctx),
     ...resignationOf(ctx),
     ...suspicionReportOf(ctx),
+    ...bypassOf(ctx),
     ...synchronousCommitOf(ctx),
     ...healingOf(ctx),
     ...featureHostOf(ctx),
@@ -176,6 +178,10 @@ function featureHostOf({ obs }: Context): Pick<KornakCapabilities, 'featureHostF
 
 function suspicionReportOf({ mem: { suspicion } }: Context): Pick<KornakCapabilities, 'suspects'> {
   return suspicion?.isSilent === true ? { suspects: suspicion.term } : {};
+}
+
+function bypassOf({ mem: { bypass } }: Context): Pick<KornakCapabilities, 'bypassed'> {
+  return bypass === undefined || bypass.upstreams.length === 0 ? {} : { bypassed: bypass.upstreams };
 }
 
 /** Published until the next term begins. */
@@ -248,9 +254,15 @@ export function similarFreeSpace(a: number | undefined, b: number | undefined): 
   return Math.abs(a - b) <= Math.max(a / 4, LIMITS.roomMiB / 4);
 }
 
+/** The leader does not make a member synchronous whose `replicatefrom` upstream still seems to be connected. */
+function withoutBypassedUpstream({ topology }: Context, tags: Tags): Tags {
+  const { replicatefrom, ...others } = tags;
+  return typeof replicatefrom === 'string' && isBypassed(topology, replicatefrom) ? others : tags;
+}
+
 /** The tags to publish. A member that is leaving /sync publishes `nosync`. */
 function withLeaving(ctx: Context): Pick<MemberData, 'tags'> {
-  const tags = tagsInEffect(ctx.obs.self.tags, ctx.mem.detour);
+  const tags = withoutBypassedUpstream(ctx, tagsInEffect(ctx.obs.self.tags, ctx.mem.detour));
   // Without data it needs no WAL, and `nostream` makes the others drop its slot.
   if (isOverwritten(ctx) && ctx.obs.postgres.data.kind !== 'cluster')
     return { tags: { ...tags, nosync: true, sync_priority: 0, nostream: true } };
