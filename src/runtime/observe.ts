@@ -12,9 +12,7 @@ import type { AgentChecks } from './peers/agent-checks.ts';
 import type { Inspector } from './peers/inspector.ts';
 import type { JobRunner } from './jobs.ts';
 import type { LeaderWatch } from './peers/leader-watch.ts';
-import type { LeaseKeeper } from './lease/lease-keeper.ts';
-import type { Suspension } from './lease/suspension.ts';
-import type { Mirror } from './cluster/mirror.ts';
+import { rereadVotes, type VoteSources } from './lease/reread-votes.ts';
 import type { Probes } from './peers/probes.ts';
 import type { FailsafeGrants } from './lease/failsafe-grants.ts';
 import type { Requests } from './operator/requests.ts';
@@ -24,21 +22,18 @@ import { epochMsFromIso } from './wall-time.ts';
 import type { MinimumLease } from './lease/minimum-lease.ts';
 
 /** The sources of an observation. */
-export interface Sources {
+export interface Sources extends VoteSources {
   readonly self: Self;
   readonly clock: Clock;
   readonly random: Random;
   readonly postgres: Postgres;
   readonly guard: Guard;
   readonly watchdog: Pick<Watchdog, 'state'>;
-  readonly mirror: Mirror;
   readonly vacancy: VacancyWatch;
   readonly leaderWatch: LeaderWatch;
-  readonly keeper: LeaseKeeper;
   readonly minimumLease: MinimumLease;
   readonly jobs: JobRunner;
   readonly fence: Fence;
-  readonly suspension: Suspension;
   readonly probes: Probes;
   readonly agentChecks: AgentChecks;
   readonly inspector: Inspector;
@@ -71,9 +66,10 @@ export async function observe(
 ): Promise<CheckedObservation> {
   const jobBefore = from.jobs.running();
   const ended = from.jobs.ended();
-  const [observed, guard] = await Promise.all([
+  const [observed, guard, hasRereadVotes] = await Promise.all([
     unchanged ?? from.postgres.observe(BUDGETS.observe),
     from.guard.state(BUDGETS.guard),
+    rereadVotes(from),
   ]);
   const postgres = from.suspension.review(observed);
   from.fence.noteSeen(postgres, jobBefore);
@@ -92,6 +88,7 @@ export async function observe(
     leaderSigns: from.leaderWatch.signs(),
     postgres,
     suspendedSinceMs: from.suspension.sinceMs(),
+    hasRereadVotes,
     lease: from.keeper.state(),
     etcdMinimumLeaseMs: from.minimumLease.ms(),
     guard: guardView(guard),

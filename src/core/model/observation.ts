@@ -79,6 +79,7 @@ export type LeaseState =
       readonly failingSinceMs?: number | undefined;
       /** When this agent last got a renewal, or a failsafe grant from every member. */
       readonly confirmedMs?: number | undefined;
+      readonly confirmedBy?: 'renewal' | 'grants';
       /** etcd expired the lease before its deadline (docs/adr/0023). */
       readonly isEnded?: true;
       /** The WAL positions that the members reported with their grants. */
@@ -197,6 +198,8 @@ export interface Observation {
   readonly postgres: LocalPostgres;
   /** When this agent suspended the postmaster, or found it suspended at its start. */
   readonly suspendedSinceMs?: number | undefined;
+  /** The lease was renewed during that suspension, and `cluster` has the result of a later read of the votes. */
+  readonly hasRereadVotes?: boolean;
   readonly lease: LeaseState;
   /** The shortest lease that etcd grants; undefined: not measured yet. */
   readonly etcdMinimumLeaseMs?: number | undefined;

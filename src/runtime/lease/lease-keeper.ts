@@ -344,6 +344,7 @@ export class LeaseKeeper {
       failsafeSinceMs: undefined,
       failingSinceMs: undefined,
       confirmedMs: this.options.clock.bootMs(),
+      confirmedBy: 'renewal',
     };
     const asked = this.rounds.end();
     // The failsafe grants are about to be cancelled, so the deadline may move back to that of the lease.
@@ -373,7 +374,7 @@ export class LeaseKeeper {
     const refusal = await this.orders.enqueue(async () => {
       if (this.held === undefined || epoch !== this.epoch || !isStill()) return undefined;
       // The grants confirm the leader even while its lease lasts longer than they do.
-      const held: Held = { ...this.held, confirmedMs: this.options.clock.bootMs() };
+      const held: Held = { ...this.held, confirmedMs: this.options.clock.bootMs(), confirmedBy: 'grants' };
       this.held = held;
       const failsafeSinceMs = held.failsafeSinceMs ?? this.options.clock.bootMs();
       const next: Held = { ...held, deadlineMs: this.deadline(sentAtMs, grantMs, watchdogGrantMs), failsafeSinceMs };

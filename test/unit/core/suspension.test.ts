@@ -96,11 +96,20 @@ describe('a suspended postmaster', () => {
       }),
       memory(SERVING),
     );
-  const renewed = { ...LEASE, confirmedMs: NOW_MS };
+  const renewed = { ...LEASE, confirmedMs: NOW_MS, confirmedBy: 'renewal' };
+  const reread = { lease: renewed, hasRereadVotes: true };
+  const vote = { name: 'b', term: 10 };
 
   test.each([
-    ['a renewal', { lease: renewed }],
-    ['a failsafe grant', { cluster: unknown('down'), lease: { ...renewed, failingSinceMs: NOW_MS - 3_000 } }],
+    ['a renewal, and a read that finds no vote', reread],
+    [
+      'that, if one vote is too few for a takeover',
+      { ...reread, cluster: { ...cluster({ sync: syncOf('a', ['b', 'c'], 1) }), votes: [vote] } },
+    ],
+    [
+      'a failsafe grant',
+      { cluster: unknown('down'), lease: { ...renewed, confirmedBy: 'grants', failingSinceMs: NOW_MS - 3_000 } },
+    ],
     ['the start of maintenance mode', { cluster: cluster({ raw: { ...SYNC, pause: true } }) }],
     [
       'that, even for a shutdown',
@@ -114,10 +123,9 @@ describe('a suspended postmaster', () => {
   test.each([
     ['the last renewal was before the suspension', { lease: { ...LEASE, confirmedMs: NOW_MS - 3_000 } }],
     ['a new agent has not renewed the lease yet', {}],
-    [
-      'its standby has voted before the renewal',
-      { lease: renewed, cluster: { ...cluster(), votes: [{ name: 'b', term: 10 }] } },
-    ],
+    ['its standby has voted before the renewal', { ...reread, cluster: { ...cluster(), votes: [vote] } }],
+    ['the view may be older than the renewal', { lease: renewed }],
+    ['the keys have not been read since the renewal', { lease: renewed, cluster: unknown('down') }],
     ['the agent should hand over to a new one', { requests: [{ kind: 'upgrade', id: 1 }] }],
   ])('is left alone while %s', (_, more) => {
     const made = suspended(more);
@@ -126,7 +134,7 @@ describe('a suspended postmaster', () => {
 
   const leader = { ...leaderKey('b'), term: 11 };
   test.each([
-    ['another member has the lock', { cluster: cluster({ leader }), lease: renewed }],
+    ['another member has the lock', { ...reread, cluster: cluster({ leader }) }],
     ['that has happened before maintenance mode', { cluster: cluster({ leader, raw: { ...SYNC, pause: true } }) }],
     [
       'it should then shut down',
@@ -135,7 +143,7 @@ describe('a suspended postmaster', () => {
     ['the deadline has passed', { lease: { ...renewed, deadlineMs: NOW_MS } }],
     ['the lease is lost', { lease: { kind: 'lost', term: 10, why: 'it has expired' } }],
     ['the agent should shut down', { requests: [{ kind: 'shutdown', id: 1 }] }],
-    ['it should shut down after a renewal', { lease: renewed, requests: [{ kind: 'shutdown', id: 1 }] }],
+    ['it should shut down after a renewal', { ...reread, requests: [{ kind: 'shutdown', id: 1 }] }],
   ])('is not resumed when %s', (_, more) => {
     const steps = kinds(suspended(more));
     expect(steps).toContain('fence');

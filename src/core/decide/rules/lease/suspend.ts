@@ -9,10 +9,10 @@ import { asWarning, type Ruling } from '../../context/ruling.ts';
 import { areCommitsCutOff, isIsolatedNow, stopsWhileSuspended } from '../../questions/lease/isolation.ts';
 
 /** A renewal does not stop a takeover that has its votes. The voters withdraw them once they see the renewal. */
-function hasVotesAgainst({ view }: Context): boolean {
-  if (view === undefined) return false;
+function isUncontested({ view, held, obs }: Context): boolean {
+  if (obs.hasRereadVotes !== true || view === undefined || view.leader?.term !== held?.term) return false;
   const { voters, quorum } = view.sync.value;
-  return currentVotes(view).filter(({ name }) => containsName(voters, name)).length > quorum;
+  return currentVotes(view).filter(({ name }) => containsName(voters, name)).length <= quorum;
 }
 
 function whyResume(ctx: Context, sinceMs: number): string | undefined {
@@ -23,8 +23,10 @@ function whyResume(ctx: Context, sinceMs: number): string | undefined {
   // The guard is about to be disarmed, and no deadline would end the suspension.
   if (paused) return 'the cluster is in maintenance mode';
   if (stopsWhileSuspended(ctx)) return undefined;
-  const isConfirmed = (held?.confirmedMs ?? -Infinity) > sinceMs;
-  return isConfirmed && !hasVotesAgainst(ctx) ? 'this member is still the leader' : undefined;
+  if (held?.confirmedMs === undefined || held.confirmedMs <= sinceMs) return undefined;
+  // A member that may have voted gives no grant, and one that has given a grant does not vote. That needs no view of etcd.
+  if (held.confirmedBy === 'grants') return 'every member has confirmed that this one is still the leader';
+  return isUncontested(ctx) ? 'this member is still the leader' : undefined;
 }
 
 /** Rule F02. */
@@ -35,7 +37,10 @@ export function resumeServer(ctx: Context): Ruling | undefined {
   return { why: `resuming the postmaster: ${reason}`, steps: [{ kind: 'resumeServer' }] };
 }
 
-/** Rule F60. A suspended postmaster acts on no signal, so all other work waits. The lease's deadline limits the wait. */
+/**
+ * Rule F60. A suspended postmaster acts on no signal, so all other work waits. The lease's deadline limits the wait while renewals
+ * fail. Once they succeed, it lasts until the votes are withdrawn, or expire with their members' leases.
+ */
 export function staySuspended({ obs }: Context): Ruling | undefined {
   if (obs.suspendedSinceMs === undefined) return undefined;
   return { ...asWarning(HA_ERRORS.postmasterSuspended()), wakeInMs: LIMITS.paceMs };
