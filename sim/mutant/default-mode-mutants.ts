@@ -1,5 +1,4 @@
 // What keeps one failure from stopping commits in quorum mode.
-import type { CheckedObservation } from '../../src/core/model/agent-silence.ts';
 import { NO_FAILING_VOTERS } from '../../src/core/model/memory/sync.ts';
 import type { Observation } from '../../src/core/model/observation.ts';
 import { withOnlyGrayFault } from '../fault/gray-links.ts';
@@ -12,10 +11,6 @@ function inPriorityMode(seen: Observation): Observation {
   if (cluster.kind !== 'seen' || cluster.value.config.value === undefined) return seen;
   const config = { ...cluster.value.config, value: { ...cluster.value.config.value, synchronousMode: 'on' as const } };
   return { ...seen, cluster: { ...cluster, value: { ...cluster.value, config } } };
-}
-
-function withoutSilences(seen: Observation): CheckedObservation {
-  return { ...seen, silentAgents: new Map() };
 }
 
 function requiringStandby(fault: GrayFault, isQuorum: boolean): (options: Options) => Options {
@@ -39,7 +34,7 @@ export const DEFAULT_MODE_MUTANTS: readonly Mutant[] = [
     name: 'silent-voter-kept',
     without: "the leader's checks of the voters' agents",
     options: requiringStandby('standby-agent-hangs', true),
-    decide: (decide) => (seen, memory) => decide(withoutSilences(seen), memory),
+    decide: (decide) => (seen, memory) => decide({ ...seen, silentAgents: new Map() }, memory),
   },
   {
     name: 'stalled-voter-dropped-first',

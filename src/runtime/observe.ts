@@ -1,4 +1,3 @@
-import type { CheckedObservation } from '../core/model/agent-silence.ts';
 import type { GuardView, Observation, Self } from '../core/model/observation.ts';
 import type { LocalPostgres } from '../core/model/local-postgres.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -63,7 +62,7 @@ export async function observe(
   from: Sources,
   undone: Observation['undone'],
   unchanged?: LocalPostgres,
-): Promise<CheckedObservation> {
+): Promise<Observation> {
   const jobBefore = from.jobs.running();
   const ended = from.jobs.ended();
   const [observed, guard, hasRereadVotes] = await Promise.all([

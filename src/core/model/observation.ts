@@ -1,4 +1,5 @@
 import type { LocalOverrides } from '../settings/effective-config.ts';
+import type { AgentSilence } from './agent-silence.ts';
 import type { ClusterView, SettingsStatus, Tags } from './cluster.ts';
 import type { Inspection } from './inspection.ts';
 import type { FinishedJob, RunningJob } from './job.ts';
@@ -210,6 +211,8 @@ export interface Observation {
   readonly ended: FinishedJob | undefined;
   /** The newest answer of each member probed in the last few seconds. Its time is that of the request. */
   readonly peers: ReadonlyMap<string, PeerAnswer>;
+  /** The members of `Plan.checkAgents` whose latest check has failed. */
+  readonly silentAgents?: ReadonlyMap<string, AgentSilence>;
   /** Writes whose outcome is unknown: settled by writing again, never by reading. */
   readonly unsettled: ReadonlySet<'sync' | 'vote' | 'failsafe' | 'release'>;
   readonly grant: GrantView;

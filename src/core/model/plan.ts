@@ -264,7 +264,7 @@ export interface Plan {
   readonly callbacks?: readonly CallbackCall[];
   /** The members whose status to request in the background. The answers appear in later observations. */
   readonly probe: readonly PeerAddress[];
-  /** The members whose agents to check every few seconds. Those that fail appear in `silentAgents`. */
+  /** The members whose agents to check every few seconds. Those that fail appear in `Observation.silentAgents`. */
   readonly checkAgents?: readonly PeerAddress[];
   /** Another member's PostgreSQL to inspect in the background; the result appears in later observations. */
   readonly inspect?: Upstream | undefined;

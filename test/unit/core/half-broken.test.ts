@@ -1,9 +1,8 @@
 // The leader's decisions over time while standbys stall, lag or lose packets.
 import { describe, expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
-import type { CheckedObservation } from '../../../src/core/model/agent-silence.ts';
 import type { MemberData } from '../../../src/core/model/cluster.ts';
-import type { PeerAnswer } from '../../../src/core/model/observation.ts';
+import type { Observation, PeerAnswer } from '../../../src/core/model/observation.ts';
 import type { Plan } from '../../../src/core/model/plan.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
 import { parseSyncNames } from '../../../src/core/sync/sync-names.ts';
@@ -43,7 +42,7 @@ interface Scene {
   readonly synchronousCommit?: string;
   readonly retransmissions?: (ms: number, name: string) => number;
   readonly answer?: (ms: number, name: string) => PeerAnswer | undefined;
-  readonly observed?: (ms: number) => Partial<CheckedObservation>;
+  readonly observed?: (ms: number) => Partial<Observation>;
   readonly predecessor?: string;
   readonly forMs?: number;
 }

@@ -1,7 +1,6 @@
 // The leader's watch for voters that an election could not count on, in quorum mode.
 import { QUORUM_ERRORS } from '../../../errors/quorum.ts';
 import { containsName } from '../../election/sync-set.ts';
-import type { CheckedObservation } from '../../model/agent-silence.ts';
 import { NO_FAILING_VOTERS, type VoterWatch } from '../../model/memory/sync.ts';
 import { toleratedSilenceMs } from '../../settings/pause-tolerance.ts';
 import { watchVoters } from '../../sync/failing-voters.ts';
@@ -18,7 +17,6 @@ const SYMPTOMS = { stalled: 'has stopped confirming WAL', silent: 'has an agent 
 export function votersNow({ ctx, held, primary }: Leading, input: SyncInput): VoterWatch {
   if (input.mode !== 'quorum') return NO_FAILING_VOTERS;
   const before = ctx.mem.voterWatch.term === held.term ? ctx.mem.voterWatch : NO_FAILING_VOTERS;
-  const { silentAgents }: CheckedObservation = ctx.obs;
   const { voters } = input.sync.value;
   const { names } = parseSyncNames(primary.sync.names);
   const watch = watchVoters(before, {
@@ -28,7 +26,7 @@ export function votersNow({ ctx, held, primary }: Leading, input: SyncInput): Vo
       name,
       flushLsn,
       isVoter: containsName(voters, name) && containsName(names, name),
-      silence: silentAgents?.get(name),
+      silence: ctx.obs.silentAgents?.get(name),
     })),
     mayRemove: !isSwitchoverDue(ctx),
     count: Math.max(1, input.count),
