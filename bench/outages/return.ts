@@ -6,7 +6,7 @@ import { until } from '../../src/local/wait.ts';
 const WITHIN_MS = 120_000;
 
 /** Times as performance.now() counts them. */
-export interface Return {
+interface Return {
   readonly streamsMs: number;
   /** Undefined if another replica is the one named standby. */
   readonly synchronousMs: number | undefined;
