@@ -1,5 +1,5 @@
 import { bytesBehind } from '../../election/remembered.ts';
-import { containsName, syncSetOf } from '../../election/sync-set.ts';
+import { syncSetOf } from '../../election/sync-set.ts';
 import { alonePermission } from '../../model/alone.ts';
 import type { ClusterView, Vote, SyncState } from '../../model/cluster.ts';
 import { positionToText } from '../../model/lsn.ts';
@@ -14,14 +14,15 @@ import { nextTimeline } from '../questions/election/may-win.ts';
 import { formerLeader, positionOf, type Vacant } from '../questions/election/vacant.ts';
 import { wantedLeaseMs } from '../questions/lease/lease-length.ts';
 import { evidenceCarriedOver, evidenceOfWinner } from '../questions/wal/record-evidence.ts';
+import { isOutsider } from '../questions/wal/outsider.ts';
 
 /** Keeps the same members and quorum, so that another member can take over if the winner fails at once. */
 function syncOfNewTerm(view: ClusterView, me: string): SyncState | undefined {
   const syncSet = syncSetOf(view);
   if (syncSet.length === 0) return undefined;
-  // I6: a leader from outside /sync, chosen by a manual failover, may have diverged from those members. If they stayed
+  // I6: a leader that a manual failover chose without the votes of /sync may have diverged from those members. If they stayed
   // listed, one could win the next election without the commits of this term.
-  if (!containsName(syncSet, me)) return { leader: me, voters: [], quorum: 0 };
+  if (isOutsider(view, me)) return { leader: me, voters: [], quorum: 0 };
   const voters = syncSet.filter((name) => name.toLowerCase() !== me.toLowerCase()).toSorted();
   return { leader: me, voters, quorum: view.sync.value.quorum };
 }

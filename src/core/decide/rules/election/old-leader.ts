@@ -18,6 +18,7 @@ import { hasResigned } from '../../questions/election/rivals.ts';
 import { addressToInspect, markedLastLeader } from '../../questions/election/unguarded-leader.ts';
 import { isNamed, positionOf, sawLeaderEnd, vacant, type Vacant } from '../../questions/election/vacant.ts';
 import { lastLeaseMs } from '../../questions/lease/lease-length.ts';
+import { isOutsider } from '../../questions/wal/outsider.ts';
 
 /** Undefined if the server cannot acknowledge a commit once a quorum of the voters has stopped streaming from it. */
 function dangerOf(server: RemoteServer, { sync }: ClusterView): string | undefined {
@@ -85,12 +86,11 @@ function deadlineAheadMs(ctx: Context, it: Vacant): number {
 }
 
 /**
- * A member outside /sync leads only by manual failover. Votes then do not stop a frozen leader from acknowledging
+ * An outsider leads only by manual failover. Votes then do not stop a frozen leader from acknowledging
  * commits later.
  */
 function votesDecide(ctx: Context, view: ClusterView): boolean {
-  const syncSet = syncSetOf(view);
-  return syncSet.length > 0 && (containsName(syncSet, ctx.me) || view.failover.value?.candidate !== ctx.me);
+  return syncSetOf(view).length > 0 && (!isOutsider(view, ctx.me) || view.failover.value?.candidate !== ctx.me);
 }
 
 /** Rule V50. With asynchronous replication, the old leader may accept writes for as long as its lease could have lasted. */

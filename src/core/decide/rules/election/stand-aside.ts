@@ -17,6 +17,7 @@ import { watchdogLacks } from '../../questions/lease/watchdog.ts';
 import { betterOff, mayOthersLead } from '../../questions/members/could-lead.ts';
 import { storageBarsStart, unfitOf } from '../../questions/server/unfit.ts';
 import { isStuckAtLostFiles, leadsDespiteLoss } from '../../questions/wal/wal-state.ts';
+import { isOutsider } from '../../questions/wal/outsider.ts';
 
 /** The requested candidate, for as long as it can be expected to acquire the leader lock. */
 function namedCandidate(ctx: Context, request: FailoverRequest | undefined, waitedMs: number): string | undefined {
@@ -102,11 +103,10 @@ export function yieldAfterSwitchover(ctx: Context): Ruling | undefined {
   return { why, level: 'DEBUG', wakeInMs: LIMITS.paceMs };
 }
 
-/** The election, if replication is synchronous and this member is not in the sync set. */
+/** The election, if only a manual failover can make this member the leader. */
 function asOutsider(ctx: Context): Vacant | undefined {
   const it = vacant(ctx);
-  const syncSet = it === undefined ? [] : syncSetOf(it.view);
-  return syncSet.length === 0 || containsName(syncSet, ctx.me) ? undefined : it;
+  return it !== undefined && isOutsider(it.view, ctx.me) ? it : undefined;
 }
 
 function isManualCandidate(ctx: Context, { view }: Vacant): boolean {
@@ -118,7 +118,8 @@ export function acquireAsOutsider(ctx: Context): Ruling | undefined {
   const it = asOutsider(ctx);
   if (it === undefined || !isManualCandidate(ctx, it) || it.waitedMs < LIMITS.outsiderWaitMs) return undefined;
   const counted = currentVotes(it.view).filter((vote) => vote.name === ctx.me);
-  const why = `manual failover; commits that exist only on ${syncSetOf(it.view).join(', ')} are lost`;
+  const others = syncSetOf(it.view).filter((name) => !containsName([ctx.me], name));
+  const why = `manual failover; commits that exist only on ${others.join(', ')} are lost`;
   return acquireAsWinner(ctx, it, { counted, why });
 }
 
@@ -127,7 +128,10 @@ export function yieldToSyncSet(ctx: Context): Ruling | undefined {
   // I2: commits wait only for members of the sync set, so any other member could lose some by taking over.
   const it = asOutsider(ctx);
   if (it === undefined) return undefined;
-  const why = `not acquiring the leader lock: this member is not one of the synchronous members (${syncSetOf(it.view).join(', ')})`;
+  const syncSet = syncSetOf(it.view);
+  const why = containsName(syncSet, ctx.me)
+    ? `not acquiring the leader lock: too few of the synchronous members (${syncSet.join(', ')}) are running`
+    : `not acquiring the leader lock: this member is not one of the synchronous members (${syncSet.join(', ')})`;
   if (!isManualCandidate(ctx, it)) return { why, wakeInMs: LIMITS.primaryQuietMs };
   const leftS = Math.ceil((LIMITS.outsiderWaitMs - it.waitedMs) / 1000);
   return {
