@@ -329,7 +329,7 @@ export const RULES: readonly Rule[] = [
   rule('V60', 'leave the leader lock to the requested candidate', standAside.yieldToCandidate),
   rule('V60', 'leave the leader lock to another member after a switchover', standAside.yieldAfterSwitchover),
   rule('V62', 'stay a replica: WAL is known to be missing', doubt.stayReplica),
-  rule('V65', 'acquire the leader lock from outside /sync in a manual failover', standAside.acquireAsOutsider),
+  rule('V65', 'acquire the leader lock without the votes of /sync in a manual failover', standAside.acquireAsOutsider),
   rule('V65', 'leave the leader lock to the synchronous members', standAside.yieldToSyncSet),
   rule('V70', 'stay a replica: lag exceeds maximum_lag_on_failover', standAside.yieldIfLagging),
   rule('V72', 'stay a replica: the timeline is outdated', standAside.yieldIfOnOldTimeline),
