@@ -76,6 +76,11 @@ export const DUMP_ERRORS = {
     message: 'could not restore the dump: {detail}',
     hint: 'no database or table was changed; fix the cause that the message names, or restore the tables that you need with --table',
   }),
+  fromNewerVersion: defineError({
+    code: 'KN0339',
+    message: "the dump was written by a newer pg_dump than this cluster's PostgreSQL: {detail}",
+    hint: 'no database or table was changed; restore it into a cluster with that major version, or upgrade this one. If the source is no newer than this cluster, dump it again with the pg_dump of its own version',
+  }),
   roleMissing: defineError({
     code: 'KN0316',
     message: 'the dump refers to role {role}, which does not exist',

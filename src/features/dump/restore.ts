@@ -111,8 +111,8 @@ async function restoreData(context: Context, request: DumpRestoreRequest, task: 
     } catch (error) {
       await dropScratches(context, tools, scratch, created);
       throw error instanceof Refusal
-        ? withRoleHint(error)
-        : withRoleHint(new Refusal(DUMP_ERRORS.restoreFailed({ detail: reasonOf(error) })));
+        ? withCause(error)
+        : withCause(new Refusal(DUMP_ERRORS.restoreFailed({ detail: reasonOf(error) })));
     }
   });
 }
@@ -303,8 +303,14 @@ async function assertDestination(query: Query, database: string, isNew: boolean)
 }
 
 /** pg_restore and psql report no SQLSTATE. */
-function withRoleHint(error: Refusal): Refusal {
+function withCause(error: Refusal): Refusal {
   if (error.problem.code !== DUMP_ERRORS.restoreFailed.code) return error;
+  // From version 17, every dump sets this parameter, and an archive has a format that older programs cannot read.
+  const detail =
+    /unrecognized configuration parameter "transaction_timeout"|unsupported version \S+ in file header/.exec(
+      error.message,
+    )?.[0];
+  if (detail !== undefined) return new Refusal(DUMP_ERRORS.fromNewerVersion({ detail }));
   const role = /role (".+?") does not exist/.exec(error.message)?.[1];
   return role === undefined ? error : new Refusal(DUMP_ERRORS.roleMissing({ role }));
 }
