@@ -1,11 +1,13 @@
 // Implements libpq's TLS options for the connections that Kornak opens itself.
 import { createReadStream } from 'node:fs';
 import { readdir } from 'node:fs/promises';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 import {
   checkServerIdentity,
   type ConnectionOptions,
   createSecureContext,
+  type PeerCertificate,
   type SecureContext,
   type SecureContextOptions,
 } from 'node:tls';
@@ -41,9 +43,18 @@ export async function tlsOptions(host: string, { options = {}, sslPassword }: Lo
   };
   return {
     rejectUnauthorized: usesSystem || ca !== undefined,
-    checkServerIdentity: (_, shown) => (sslmode === 'verify-full' ? checkServerIdentity(host, shown) : undefined),
+    checkServerIdentity: (_, shown) => (sslmode === 'verify-full' ? checkName(host, shown) : undefined),
     secureContext: contextOf({ ca, ...material }, usesSystem),
   };
+}
+
+/** Unlike Node.js, libpq also looks for an IP address in the DNS names, and in the common name unless the certificate lists addresses. */
+function checkName(host: string, shown: PeerCertificate): Error | undefined {
+  // Node.js quotes a name that has a comma, and escapes the comma.
+  const names = shown.subjectaltname?.split(', ') ?? [];
+  const hasAddresses = names.some((name) => name.startsWith('IP Address:'));
+  const isNamed = names.includes(`DNS:${host}`) || (!hasAddresses && [shown.subject?.CN].flat()[0] === host);
+  return isIP(host) !== 0 && isNamed ? undefined : checkServerIdentity(host, shown);
 }
 
 /** Without `sslkey`, the key is in the file of the certificate or at its default place. */
@@ -67,11 +78,15 @@ function contextOf(material: SecureContextOptions, usesSystem: boolean): SecureC
   return context;
 }
 
-async function revocations({ sslcrl, sslcrldir }: Readonly<Record<string, string>>): Promise<Buffer[]> {
+async function revocations({ sslcrl, sslcrldir }: Readonly<Record<string, string>>): Promise<(Buffer | string)[]> {
   const names = sslcrldir === undefined ? [] : await readdir(sslcrldir);
   const paths = names.filter((name) => /\.r\d+$/.test(name)).map((name) => join(sslcrldir ?? '', name));
   const file = sslcrl === undefined && sslcrldir !== undefined ? undefined : await namedOrDefault(sslcrl, 'root.crl');
-  return [...(file === undefined ? [] : [file]), ...(await Promise.all(paths.map(readTlsFile)))];
+  const files = [...(file === undefined ? [] : [file]), ...(await Promise.all(paths.map(readTlsFile)))];
+  // Node.js reads only the first list of each entry. A file without any stays, so that it is refused.
+  return files.flatMap<Buffer | string>(
+    (content) => String(content).match(/-----BEGIN X509 CRL-----[^]*?-----END X509 CRL-----/g) ?? content,
+  );
 }
 
 /** A file that is named must be readable. The default one may be missing. */
