@@ -35,9 +35,10 @@ export function hostEntriesOf(step: Step): HostEntries {
 
 /** Drops the hosts from lists of addresses, and drops their lines. A line that no other host has too is special, and stays. */
 function without(hosts: readonly Host[], content: string, others: readonly Host[]): string {
-  // The virtual IP's majority follows from the number of hosts.
+  // The virtual IP's majority follows from the number of hosts, and a server's id in HAProxy from its name.
   const lines = content
     .replace(/^PEERS_NEEDED=.*/m, '')
+    .replaceAll(/(?<=^ *server .*) id \d+$/gm, '')
     .split('\n')
     .map((line): readonly string[] => line.match(WORD) ?? []);
   const known = new Set(lines.map((words) => words.join(' ')));

@@ -89,6 +89,19 @@ export function serverName(member: string): string {
   return `${member.replaceAll(/\W/g, '_')}-${createHash('sha256').update(member).digest('hex').slice(0, 6)}`;
 }
 
+/** The ids from here on are not among those that HAProxy assigns. Its hash uses only 20 bits of an id. */
+const SERVER_IDS = { from: 1_000, count: 2 ** 20 - 1_000 };
+
+/**
+ * The id decides which clients a replica gets. Without one, all servers that are added to a running HAProxy 2.6 share one position in
+ * the hash. It follows from the name, so that every proxy agrees, unless another server has `taken` it.
+ */
+export function serverId(member: string, taken: readonly (number | undefined)[]): number {
+  let id = SERVER_IDS.from + (createHash('sha256').update(member).digest().readUInt32BE() % SERVER_IDS.count);
+  while (taken.includes(id)) id += 1;
+  return id;
+}
+
 /** The address and check target of a server, for a `server` line or for `add server`. */
 export function serverArguments({ postgres, api }: RoutedMember): string {
   const checkHost = api.host === postgres.host ? '' : ` addr ${isIP(api.host) === 6 ? `[${api.host}]` : api.host}`;
@@ -203,6 +216,8 @@ function backends(options: HaproxyOptions): readonly (readonly string[])[] {
     maxConnections = HAPROXY_DEFAULTS.maxConnections,
   } = options;
   const servers = members.map((member) => `server ${serverName(member.name)} ${serverArguments(member)}`);
+  const ids: number[] = [];
+  for (const { name } of members) ids.push(serverId(name, ids));
   const checks = (path: string): readonly string[] => [`option httpchk GET ${path}`, 'http-check expect status 200'];
   const readers = (name: string, filter: Readonly<Record<string, string>>): readonly string[] => {
     const query = new URLSearchParams({
@@ -222,7 +237,7 @@ function backends(options: HaproxyOptions): readonly (readonly string[])[] {
       '# A replica beyond kornak.max_read_lag keeps its sessions, and gets no new ones.',
       'http-check disable-on-404',
       ...CLOSE_CONNECTING,
-      ...servers,
+      ...servers.map((line, index) => `${line} id ${ids[index]}`),
     ];
   };
   return [

@@ -3,7 +3,7 @@
 import type { HostPort } from '../../../config/values/address.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { type RoutedMember, runningPrimary } from '../members.ts';
-import { BACKENDS, CHECK_OPTIONS, serverArguments, serverName } from './config.ts';
+import { BACKENDS, CHECK_OPTIONS, serverArguments, serverId, serverName } from './config.ts';
 import type { LoginOrder } from './login-hold.ts';
 import type { Server } from './runtime-socket.ts';
 
@@ -157,23 +157,28 @@ export interface MissingServer {
   readonly backend: string;
   /** With IP addresses: HAProxy does not resolve names at run time. */
   readonly member: RoutedMember;
+  /** The backend's other servers. */
+  readonly others?: readonly Server[];
 }
 
 export function missingServers(situation: Situation): readonly MissingServer[] {
   return [...new Set(situation.servers.map(({ backend }) => backend))].flatMap((backend) => {
-    const present = situation.servers.filter((it) => it.backend === backend).map((it) => memberOf(it, situation));
+    const others = situation.servers.filter((it) => it.backend === backend);
+    const present = others.map((it) => memberOf(it, situation));
     return situation.members
       .filter((member) => !present.includes(member))
       .flatMap((member) => resolved(member, situation) ?? [])
-      .map((member) => ({ backend, member }));
+      .map((member) => ({ backend, member, others }));
   });
 }
 
 /** A new server starts in maintenance mode, and would count as up when it leaves it. */
-export function addCommands({ backend, member }: MissingServer, options: string): readonly string[] {
+export function addCommands({ backend, member, others = [] }: MissingServer, options: string): readonly string[] {
   const path = pathOf({ backend, name: serverName(member.name) });
+  const taken = others.map(({ id }) => id);
+  const id = backend === BACKENDS.write ? '' : ` id ${serverId(member.name, taken)}`;
   return [
-    `add server ${path} ${serverArguments(member)} ${options}`,
+    `add server ${path} ${serverArguments(member)}${id} ${options}`,
     `enable health ${path}`,
     `set server ${path} state ready`,
     `set server ${path} health down`,
@@ -196,11 +201,12 @@ export function moveCommands(situation: Situation, options = CHECK_OPTIONS, repl
     if (member === undefined || target === undefined) return [];
     const { resolve } = situation;
     if (isAt(server.address, member.postgres, resolve) && isAt(server.checkAddress, member.api, resolve)) return [];
+    const others = situation.servers.filter((it) => it.backend === server.backend && it !== server);
     // HAProxy cannot give an address to a server that started without one. A new server would not be in maintenance mode.
     if (replaces || server.address.host === '-')
       return server.isDisabled
         ? []
-        : [...removeCommands(server), ...addCommands({ ...server, member: target }, options)];
+        : [...removeCommands(server), ...addCommands({ ...server, member: target, others }, options)];
     return [
       `set server ${pathOf(server)} addr ${target.postgres.host} port ${target.postgres.port}`,
       `set server ${pathOf(server)} check-addr ${target.api.host} port ${target.api.port}`,

@@ -12,6 +12,7 @@ import { WAIT_SERVER } from './login-wait.ts';
 export interface Server {
   readonly backend: string;
   readonly name: string;
+  readonly id?: number;
   /** The host is an IP address, or `-` if its name did not resolve. */
   readonly address: HostPort;
   readonly checkAddress: HostPort;
@@ -119,6 +120,7 @@ function serverFrom(field: (column: string) => string): Server {
   return {
     backend: field('be_name'),
     name: field('srv_name'),
+    id: Number(field('srv_id')),
     address,
     checkAddress: { host: checkHost === '-' ? address.host : checkHost, port: Number(field('srv_check_port')) },
     isUp: field('srv_op_state') !== OP_STOPPED,
