@@ -27,7 +27,7 @@ export interface PackageState {
 }
 
 /** The oldest release from which etcd's upgrade guide allows the step to a series. */
-const ETCD_BEFORE: Readonly<Record<string, string>> = { '3.6': '3.5.26', '3.7': '3.6.11' };
+const ETCD_BEFORE: Readonly<Record<string, string>> = { '3.6': '3.5.32', '3.7': '3.6.11' };
 
 export function allPrograms(major: number): readonly Program[] {
   return [

@@ -153,7 +153,7 @@ describe('the version of a package', () => {
     ['3.4.23-4', '3.5.16-4', undefined],
     ['3.4.23-4', '3.6.1-1', 'KN0884'],
     ['3.5.16-4', '3.6.1-1', 'KN0884'],
-    ['3.5.30-1', '3.6.1-1', undefined],
+    ['3.5.32-1', '3.6.1-1', undefined],
     ['3.6.10-1', '3.7.0-1', 'KN0884'],
     ['3.6.11-1', '3.7.0-1', undefined],
   ])('of etcd from %s to %s gives the error %s', (installed, version, code) => {
