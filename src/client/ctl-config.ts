@@ -98,7 +98,7 @@ export async function readCtlDocument(options: CtlOptions, env: Environment): Pr
   // The user may not be allowed to read the member's other secrets.
   const document = await withSecretFiles(report, (name) => /^(ctl|etcd3|restapi\.authentication)\./.test(name));
   throwFirstError(report);
-  return { ...report, document: await withRolePasswords(document, path) };
+  return { ...report, document: await withRolePasswords(document) };
 }
 
 /** Throws Refusal if the section is invalid. */

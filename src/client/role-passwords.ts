@@ -19,15 +19,9 @@ export function loginDerivedFrom({ document }: Report, scope: string | undefined
 }
 
 /** Reads the roles' password files if the login depends on them. Those that the user may not read are left out. */
-export async function withRolePasswords(document: ConfigDocument, path: string | undefined): Promise<ConfigDocument> {
+export async function withRolePasswords(document: ConfigDocument): Promise<ConfigDocument> {
   const has = (setting: readonly string[]): boolean => (valueAt(document, setting) ?? '') !== '';
   if (OWN_LOGINS.some(has) || !PASSWORD_FILES.some(has)) return document;
-  const [{ postgresIfItControls }, { withRightsOf }] = await Promise.all([
-    import('../system/named-programs.ts'),
-    import('../system/system-account.ts'),
-  ]);
-  // Otherwise postgres could name a file of root, and would receive a hash of it.
-  const account = path === undefined ? undefined : postgresIfItControls(path);
   const isWanted = (name: string): boolean => PASSWORD_FILES.some((setting) => setting.join('.') === name);
-  return withRightsOf(account, () => withSecretFiles({ document, findings: [] }, isWanted));
+  return withSecretFiles({ document, findings: [] }, isWanted);
 }

@@ -1,16 +1,21 @@
 // Reads the secrets that a configuration keeps in files. Each one is put into the document as if it had been written there.
+import { execFile } from 'node:child_process';
 import { readFile, stat } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
+import { promisify } from 'node:util';
 import { mergePatch } from '../../core/settings/merge-patch.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
+import { asAccount } from '../../system/as-account.ts';
 import { decodeText, UnsupportedEncoding } from '../../system/decode-text.ts';
+import { postgresIfItControls } from '../../system/named-programs.ts';
 import { errorCode } from '../checks/observed.ts';
-import { type Path, pathKey } from '../finding.ts';
+import { type Location, type Path, pathKey } from '../finding.ts';
 import { refuse, type Report, warn } from '../report.ts';
 import { LOCAL_CATALOG } from '../settings/catalog.ts';
 import { type ConfigDocument, locate, valueAt } from './config-document.ts';
 
 const BYTES_MAX = 4096;
+const READ_MS = 10_000;
 
 /** Adds every problem to the report. `isWanted` selects settings by their dotted name. */
 export async function withSecretFiles(report: Report, isWanted = (_name: string) => true): Promise<ConfigDocument> {
@@ -51,7 +56,10 @@ async function secretAt(report: Report, path: Path): Promise<string | undefined>
     const found = await stat(file);
     if (!found.isFile() || found.size > BYTES_MAX)
       return fail(`${file} is not a regular file of at most ${BYTES_MAX} bytes`);
-    const secret = secretFromText(decodeText(await readFile(file), file));
+    const content = await readAsNamer(file, locate(report.document, path));
+    if (content === undefined)
+      return fail(`${file} must be readable by postgres, because that account can change the file that names it`);
+    const secret = secretFromText(decodeText(content, file));
     if (secret === '') return fail(`${file} is empty`);
     if (/[\r\n\0]/.test(secret)) return fail(`${file} must contain a single line of text`);
     if (secret !== secret.trim())
@@ -70,6 +78,21 @@ async function secretAt(report: Report, path: Path): Promise<string | undefined>
     if (error instanceof UnsupportedEncoding) return fail(`${file} ${UnsupportedEncoding.reason}; save it as UTF-8`);
     return fail(`${file} cannot be read (${errorCode(error)})`);
   }
+}
+
+/**
+ * If postgres can change the configuration, it could name a file of root, and would receive its content as a password. Root then reads
+ * with the rights of postgres, in a child process, because the agent's own rights must not change. Undefined if that is denied.
+ */
+async function readAsNamer(file: string, place: Location | undefined): Promise<Buffer | undefined> {
+  const account = place?.kind === 'file' && process.geteuid?.() === 0 ? postgresIfItControls(place.file) : undefined;
+  if (account === undefined) return readFile(file);
+  const [program, args] = asAccount(account, 'head', ['-c', String(BYTES_MAX), '--', file]);
+  const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };
+  return promisify(execFile)(program, args, { encoding: 'buffer', env, cwd: '/', timeout: READ_MS }).then(
+    ({ stdout }) => stdout,
+    (error: { readonly code?: unknown }) => (error.code === 1 ? undefined : Promise.reject(error)),
+  );
 }
 
 function withValue(document: ConfigDocument, path: Path, value: string, source: Path): ConfigDocument {

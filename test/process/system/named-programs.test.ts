@@ -4,6 +4,8 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { load } from '../../../src/config/load.ts';
+import { valueAt } from '../../../src/config/sources/config-document.ts';
 import { postgresIfItControls } from '../../../src/system/named-programs.ts';
 import { packageRoot } from '../../../src/system/package-root.ts';
 
@@ -59,6 +61,19 @@ describe.skipIf(process.getuid?.() !== 0)('root, with a file that postgres can c
         expect(readFileSync(join(dir, 'users'), 'utf8'), stdout + stderr).toMatch(new RegExp(`^(${owner}\n)+$`));
       },
     );
+  });
+
+  it.each([
+    ['postgres', 'chmod 600 secret', undefined],
+    ['postgres', 'chmod 600 secret; mv secret real; ln -s real secret', undefined],
+    ['postgres', 'chgrp postgres secret; chmod 640 secret', 'hunter2'],
+    ['root', 'chmod 600 secret', 'hunter2'],
+  ])('reads a secret for a file of %s after "%s" as %s', async (owner, change, expected) => {
+    shell(`echo hunter2 >secret; ${change}
+      echo '{etcd3: {username: kornak, password_file: ${dir}/secret}}' >etc/member.yml; chown ${owner} etc/member.yml`);
+    const { document, findings } = await load([join(dir, 'etc/member.yml')], {});
+    expect(valueAt(document, ['etcd3', 'password'])).toBe(expected);
+    expect(JSON.stringify(findings).includes('readable by postgres')).toBe(expected === undefined);
   });
 
   it('does not give it to ssh', () => {

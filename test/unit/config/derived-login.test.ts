@@ -96,7 +96,7 @@ test.runIf(postgres)('root does not read a password file of its own that a file 
   const configFile = await fileWith(withSuperuser({ password_file: SECRET_FILE }));
   await chmod(dir, 0o755);
   await chown(configFile, postgres?.uid ?? 0, postgres?.gid ?? 0);
-  const { client } = await loginsOf(configFile);
-  expect(client).toBe((await loginsOf(await fileWith(withSuperuser({})))).client);
+  const client = await loadCtlConfig({ configFile, dcsUrl: undefined, isInsecure: false }, {});
+  expect(client.authentication?.password.reveal()).toBe((await loginsOf(await fileWith(withSuperuser({})))).client);
   expect(process.geteuid?.()).toBe(0);
 });
