@@ -29,7 +29,7 @@ const SETTINGS = {
     key: 'initdb',
     default: [],
     description:
-      'Options for initdb. Data checksums are on unless it has no-data-checksums. If the superuser has a password and no auth option is given, logins through loopback need a password, and the socket uses peer authentication.',
+      'Options for initdb. Data checksums are on unless it has no-data-checksums. Without an auth option or pg_hba, logins through loopback need a password, and the socket uses peer authentication. If the agent could then not log in, it refuses to create the cluster.',
   }),
   pgHba: lines({
     key: 'pg_hba',

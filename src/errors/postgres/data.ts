@@ -12,6 +12,12 @@ export const DATA_ERRORS = {
     message: 'could not create the cluster: {detail}',
     hint: 'check bootstrap.initdb and the permissions of {dataDir}',
   }),
+  onlyTrustWorks: defineError({
+    code: 'KN5226',
+    message:
+      'not creating the cluster: without a superuser password or pg_hba, every local account could log in as the superuser',
+    hint: 'set postgresql.authentication.superuser.password, or postgresql.pg_hba; to admit every local account, add "auth: trust" to bootstrap.initdb',
+  }),
   rolesNotCreated: defineError({
     code: 'KN5203',
     message: 'could not create the roles in {dataDir}: {detail}',

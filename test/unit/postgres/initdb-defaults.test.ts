@@ -3,7 +3,11 @@ import { Redacted } from '../../../src/core/model/redacted.ts';
 import { authOptions, withChecksums } from '../../../src/postgres/jobs/bootstrap/initdb-defaults.ts';
 
 const password = new Redacted('hush');
-const ROLES = { superuser: { username: 'postgres', password }, replication: { username: 'replicator', password } };
+const ROLES = {
+  localHost: '127.0.0.1',
+  superuser: { username: 'postgres', password },
+  replication: { username: 'replicator', password },
+};
 
 test.each([
   [[], 15, ['--data-checksums']],
@@ -27,7 +31,15 @@ test.each([
   },
 );
 
-test('an agent without a superuser password is not locked out', () => {
-  const roles = { ...ROLES, superuser: { username: 'postgres' } };
-  expect(authOptions([], roles, 'postgres')).toEqual([]);
+test.each([
+  ['/run/postgresql', 'postgres', [], ['--auth-local=peer', '--auth-host=scram-sha-256']],
+  ['/run/postgresql', 'root', [], undefined],
+  ['127.0.0.1', 'postgres', [], undefined],
+  ['127.0.0.1', 'postgres', ['--auth-local=peer'], undefined],
+  ['127.0.0.1', 'postgres', ['--auth-host=trust'], []],
+  ['127.0.0.1', 'root', ['--auth=trust'], []],
+])('without a superuser password, an agent that uses %s as %s with %j gets %j', (localHost, account, given, added) => {
+  expect(authOptions(given, { localHost, superuser: { username: 'postgres', password: undefined } }, account)).toEqual(
+    added,
+  );
 });

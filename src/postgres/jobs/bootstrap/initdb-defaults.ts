@@ -1,7 +1,7 @@
 // What a new cluster gets where the member's file does not decide: data checksums, and no login without a password.
 import type { PostgresOptions } from '../../access/base/options.ts';
 
-type Roles = Pick<PostgresOptions, 'superuser'>;
+type Roles = Pick<PostgresOptions, 'superuser' | 'localHost'>;
 
 const WITH_CHECKSUMS = '--data-checksums';
 const WITHOUT_CHECKSUMS = '--no-data-checksums';
@@ -17,16 +17,26 @@ function has(given: readonly string[], name: string): boolean {
   return given.some((option) => option.startsWith(`--${name}=`));
 }
 
-/** Whether initdb would write `trust` lines for these connections, although the agent has a password to log in with. */
-function needsMethod(kind: 'local' | 'host', given: readonly string[], { superuser }: Roles): boolean {
-  return superuser.password !== undefined && !has(given, 'auth') && !has(given, `auth-${kind}`);
+/** Whether initdb would write `trust` lines for these connections. */
+function needsMethod(kind: 'local' | 'host', given: readonly string[]): boolean {
+  return !has(given, 'auth') && !has(given, `auth-${kind}`);
 }
 
-/** The options that replace initdb's `trust` lines. `peer` admits the agent only if its account is named like the superuser. */
-export function authOptions(given: readonly string[], roles: Roles, agentAccount: string): readonly string[] {
-  const local = agentAccount === roles.superuser.username ? 'peer' : 'scram-sha-256';
+/**
+ * The options that replace initdb's `trust` lines. `peer` admits the agent only if its account is named like the superuser.
+ * Undefined if the agent could not log in without those lines.
+ */
+export function authOptions(
+  given: readonly string[],
+  roles: Roles,
+  agentAccount: string,
+): readonly string[] | undefined {
+  const isPeer = agentAccount === roles.superuser.username;
+  const kind = roles.localHost.startsWith('/') ? 'local' : 'host';
+  const hasPassword = roles.superuser.password !== undefined;
+  if (!hasPassword && !(isPeer && kind === 'local')) return needsMethod(kind, given) ? undefined : [];
   return [
-    ...(needsMethod('local', given, roles) ? [`--auth-local=${local}`] : []),
-    ...(needsMethod('host', given, roles) ? ['--auth-host=scram-sha-256'] : []),
+    ...(needsMethod('local', given) ? [`--auth-local=${isPeer ? 'peer' : 'scram-sha-256'}`] : []),
+    ...(needsMethod('host', given) ? ['--auth-host=scram-sha-256'] : []),
   ];
 }
