@@ -311,7 +311,7 @@ function rendered(path: string, host: ObservedHost, spec: ClusterSpec, { manifes
 
 /** Setup manages these, or an earlier release had another default. */
 const NOT_THE_USERS =
-  /^(auth_.*|max_client_conn = 1000|server_connect_timeout = 5|tcp_keepidle = 10|tcp_keepintvl = 5|tcp_keepcnt = 3)$/;
+  /^(auth_.*|max_client_conn = 1000|server_connect_timeout = 5|tcp_keepidle = 10|tcp_keepintvl = 5|tcp_keepcnt = 3|ignore_startup_parameters = extra_float_digits)$/;
 
 function poolSettingsOf(spec: ClusterSpec, evidence: Evidence): JsonRecord {
   const proxy = evidence.hosts.find(({ facts }) => ownFile(facts, PATHS.pgbouncer) !== undefined);

@@ -5,6 +5,7 @@ import { NewDatabases } from '../../../src/features/routing/pgbouncer/new-databa
 import { sqlOn } from '../../../src/features/host/run-sql.ts';
 import { localPlace } from '../../../src/postgres/access/sql/sql-places.ts';
 import { PostgresBench } from '../../support/postgres-member.ts';
+import { LOOKUP_OF_0_13 } from './released-lookup.ts';
 
 async function start() {
   const bench = new PostgresBench();
@@ -41,6 +42,17 @@ test('a new database is visited once, also under a name that was used before', a
     expect(await run(`select ${CAN_LOOK_UP} as works`, 'tenant')).toEqual([{ works: true }]);
     await run('drop database tenant');
   }
+});
+
+test("an earlier release's function is replaced, also if the agent's own database has it", async () => {
+  const { run, sql } = await start();
+  await run('create database shop');
+  const databases = ['postgres', 'template1', 'shop'];
+  for (const database of databases) await run(LOOKUP_OF_0_13, database);
+  const restarted = new NewDatabases({ sql }, () => undefined);
+  for (let round = 0; round < 2; round++) await restarted.review();
+  for (const database of databases)
+    expect(await run(`select ${CAN_LOOK_UP} as works`, database)).toEqual([{ works: true }]);
 });
 
 test('a database that cannot be prepared is given up after three visits', async () => {

@@ -19,11 +19,13 @@ test("refusals without a name are reported, but not libpq's retry without TLS", 
     '(nodb)/(nouser)@10.0.0.5:4712 pooler error: SSL required',
     '(nodb)/(nouser)@10.0.0.6:4713 pooler error: SSL required',
     '(nodb)/(nouser)@10.0.0.7:4714 pooler error: unsupported startup parameter: options',
+    'shop/pg_no_such_user@10.0.0.8:4715 pooler error: SASL authentication failed',
   ].map((line) => `2026-05-01 03:00:00.000 UTC [7] WARNING C-0x55d0: ${line}\n`);
   expect(Object.keys(poolRefusalsIn(log.join(''), 'pg2', [{ key: 'shop\tshop' }]))).toEqual([
     'shop\tshop\t10.0.0.5\tpassword\tpg2',
     '\t\t10.0.0.6\ttls\tpg2',
     '\t\t10.0.0.7\tparameter\tpg2',
+    '\tshop\t10.0.0.8\tuser\tpg2',
   ]);
 });
 

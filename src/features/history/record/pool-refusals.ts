@@ -9,6 +9,7 @@ import { reasonOf } from '../../../core/basics/thrown.ts';
 import { LogTail } from '../../../postgres/access/logs/log-files.ts';
 import type { Feature, FeatureContext } from '../../feature.ts';
 import { AdminConsole } from '../../routing/pgbouncer/console.ts';
+import { UNKNOWN_USER } from '../../routing/pgbouncer/lookup-row.ts';
 import type { Series } from '../model.ts';
 import { refusalKey, refusalReason, type RefusedLogin } from '../refusals.ts';
 import { added, top } from '../series.ts';
@@ -36,7 +37,8 @@ export function poolRefusalsIn(log: string, pooler: string, applications: readon
     const reason = refusalReason(message);
     if (reason === undefined) return [];
     const address = host.startsWith('unix') ? '[local]' : withoutBrackets(host);
-    return [{ user, database, address, reason, pooler }];
+    if (user !== UNKNOWN_USER) return [{ user, database, address, reason, pooler }];
+    return [{ user: '', database, address, reason: reason === 'password' ? 'user' : reason, pooler }];
   });
   const counts = added(withoutRetries(found).map((login) => ({ [refusalKey(login)]: 1 })));
   return Object.fromEntries(top(Object.entries(refusalsOf(applications, counts)), ([, count]) => count, REPORTED_MAX));

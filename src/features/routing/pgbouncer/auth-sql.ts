@@ -1,5 +1,6 @@
 // The role and function with which PgBouncer looks up passwords.
 import { scramVerifier } from '../../../postgres/access/sql/password-verifier.ts';
+import { LOOKUP_ROW_SQL, UNKNOWN_USER } from './lookup-row.ts';
 import { HAS_HIDDEN_OLD_LOOKUP, HAS_OLD_LOOKUP, KEEPS_OLD_LOOKUP, OLD_LOOKUP_SQL } from './old-lookup/sql.ts';
 
 export const AUTH_USER = 'kornak_pgbouncer';
@@ -16,10 +17,11 @@ export const AUTH_QUERY = `SELECT username, password FROM ${FUNCTION}($1)`;
  * Every type and operator is qualified, because the owner of the database chooses the search path.
  */
 export const ANY_AUTH_QUERY = [
-  "SELECT $1::pg_catalog.text, CASE WHEN password OPERATOR(pg_catalog.<>) '' THEN password END FROM xmltable('/table/row' PASSING",
-  "pg_catalog.query_to_xml(pg_catalog.format('SELECT coalesce(password, '''') AS password FROM %s(%L)',",
+  `SELECT CASE WHEN is_known THEN $1::pg_catalog.text ELSE '${UNKNOWN_USER}' END, password FROM xmltable('/table/row' PASSING`,
+  "pg_catalog.query_to_xml(pg_catalog.format('SELECT username OPERATOR(pg_catalog.=) %2$L AS is_known, password FROM %1$s(%2$L)",
+  "WHERE password IS NOT NULL',",
   `CASE WHEN pg_catalog.to_regproc('${FUNCTION}') IS NULL THEN '${AUTH_USER}.lookup' ELSE '${FUNCTION}' END,`,
-  "$1::pg_catalog.text), false, false, '') COLUMNS password pg_catalog.text)",
+  "$1::pg_catalog.text), false, false, '') COLUMNS is_known pg_catalog.bool, password pg_catalog.text)",
 ].join(' ');
 
 /** PgBouncer 1.18 runs the query in the client's database. With template1, new databases get the function too. -2 marks a half-dropped one. */
@@ -52,8 +54,12 @@ END $$;
 ALTER ROLE ${AUTH_USER} LOGIN PASSWORD '${scramVerifier(password)}';`;
 }
 
-/** An expression: this database has the current function, which only a superuser can have created. */
-export const HAS_CURRENT_LOOKUP = `pg_catalog.to_regrole('${AUTH_USER}') IS NOT NULL AND pg_catalog.to_regproc('${FUNCTION}') IS NOT NULL`;
+/** An expression: this database has some release's function in pg_catalog, which only a superuser can have created. */
+export const HAS_CATALOG_LOOKUP = `pg_catalog.to_regrole('${AUTH_USER}') IS NOT NULL AND pg_catalog.to_regproc('${FUNCTION}') IS NOT NULL`;
+
+/** An expression: it also has the current body. Up to Kornak 0.13, the function could return a null password. */
+export const HAS_CURRENT_LOOKUP = `${HAS_CATALOG_LOOKUP} AND EXISTS (SELECT FROM pg_catalog.pg_proc
+  WHERE oid = pg_catalog.to_regproc('${FUNCTION}') AND pg_catalog.strpos(prosrc, '${UNKNOWN_USER}') > 0)`;
 
 /**
  * For the agent's own database. It returns a row if a superuser has set the cluster up for PgBouncer, and only then may another database
@@ -84,8 +90,7 @@ LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp A
   IF session_user <> '${AUTH_USER}' OR ${IS_ADMINISTERED} THEN
     RAISE insufficient_privilege USING MESSAGE = 'permission denied for function ${AUTH_USER}_lookup';
   END IF;
-  RETURN QUERY SELECT rolname::text, rolpassword FROM pg_catalog.pg_authid
-  WHERE rolname = wanted AND rolcanlogin AND (rolvaliduntil IS NULL OR rolvaliduntil > now());
+  RETURN QUERY ${LOOKUP_ROW_SQL};
 END $$;
 DO $$ DECLARE other text; BEGIN
   FOR other IN SELECT DISTINCT grantee::regrole::text FROM pg_proc, aclexplode(proacl)

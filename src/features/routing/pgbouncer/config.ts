@@ -40,7 +40,7 @@ export interface PgbouncerOptions {
   /** TLS to PostgreSQL. Through HAProxy, the host name is not the server's, so the default with a CA file is verify-ca. */
   readonly serverSslMode?: (typeof SSL_MODES)[number] | undefined;
   readonly serverCaFile?: string | undefined;
-  /** Adds or replaces settings in [pgbouncer]. The values are written as they are. */
+  /** Adds or replaces settings in [pgbouncer]. The values are not checked. */
   readonly settings?: Readonly<Record<string, string | number>> | undefined;
 }
 
@@ -78,12 +78,12 @@ export function learnsSpelling(version: string | undefined): boolean {
 /** Throws Refusal if an option is invalid. */
 export function pgbouncerConfig(options: PgbouncerOptions): string {
   const { scope, databasesFile, upstream = PGBOUNCER_DEFAULTS.upstream } = options;
-  const settings = {
+  const settings = withFinalComma({
     ...listenSettings(options),
     ...poolSettings(options),
     ...tlsSettings(options),
     ...options.settings,
-  };
+  });
   const prepares = supportsPreparedStatements(options.version);
   const advice = [
     '; Prepared statements need PgBouncer 1.21 or later. Before 1.24, also set:',
@@ -137,6 +137,12 @@ export function settingLines(settings: Settings): readonly string[] {
   return Object.entries(settings).map(([name, value]) => `${name} = ${value}`.trimEnd());
 }
 
+/** From 1.20 to 1.26.0, a startup option without a name makes PgBouncer search this list forever, unless the list has an empty entry (CVE-2026-107349). */
+function withFinalComma(settings: Settings): Settings {
+  const ignored = String(settings['ignore_startup_parameters']);
+  return { ...settings, ignore_startup_parameters: ignored.replace(/(?<=[^,])$/, ',') };
+}
+
 function listenSettings(options: PgbouncerOptions): Settings {
   const { bind = PGBOUNCER_DEFAULTS.bind, socketDir = PGBOUNCER_DEFAULTS.socketDir } = options;
   if (bind !== '*' && !isHost(bind)) throw new Refusal(ROUTING_ERRORS.invalidHost({ value: bind }));
@@ -171,6 +177,8 @@ function poolSettings(options: PgbouncerOptions): Settings {
     server_connect_timeout: Math.ceil(Math.max(connectMs, toleratedStallMs(pauseToleranceMs)) / 1000),
     // A whole TLS record. The default of 4096 splits each record of a large result into four.
     pkt_buf: 16_384,
+    // Just below PostgreSQL's own limit. Before 1.26.0, a buffer that grows beyond 1 GiB hangs PgBouncer (CVE-2026-6668).
+    max_packet_size: 2 ** 30 - 1024,
     tcp_keepidle: keepalives.idleS,
     tcp_keepintvl: keepalives.intervalS,
     tcp_keepcnt: keepalives.count,

@@ -1,7 +1,7 @@
-// Gives PgBouncer's lookup function to databases that were created without it, from template0. It runs on the primary.
+// Gives PgBouncer's lookup function to databases that have an earlier release's, or none because they came from template0. It runs on the primary.
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { LocalMember } from '../../feature.ts';
-import { AUTH_FUNCTION_SQL, HAS_CURRENT_LOOKUP } from './auth-sql.ts';
+import { AUTH_FUNCTION_SQL, HAS_CATALOG_LOOKUP, HAS_CURRENT_LOOKUP } from './auth-sql.ts';
 
 /** Less than the 5 s for which DROP DATABASE and CREATE DATABASE wait for other sessions to leave. */
 const VISIT_MS = 3_000;
@@ -12,7 +12,7 @@ const TASK = "the check of new databases for PgBouncer's lookup function";
 
 /** Newest first, and none in a cluster without the function. Imports and restores prepare their temporary databases themselves. */
 const DATABASES = `SELECT oid::text AS id, datname::text AS name FROM pg_database
-  WHERE datallowconn AND datconnlimit <> -2 AND datname !~ '^kornak_(import|dump|probe)' AND ${HAS_CURRENT_LOOKUP} ORDER BY oid DESC`;
+  WHERE datallowconn AND datconnlimit <> -2 AND datname !~ '^kornak_(import|dump|probe)' AND ${HAS_CATALOG_LOOKUP} ORDER BY oid DESC`;
 
 export class NewDatabases {
   readonly #server: Pick<LocalMember, 'sql'>;
@@ -51,7 +51,7 @@ export class NewDatabases {
       if ((await query(`SELECT WHERE ${HAS_CURRENT_LOOKUP}`)).length > 0) return;
       // Waiting for a standby would keep the database in use. If a failover loses this commit, the new primary repeats it.
       await query(`SET synchronous_commit = local; ${AUTH_FUNCTION_SQL}`);
-      this.#log('INFO', `let PgBouncer look up passwords in database ${database}`);
+      this.#log('INFO', `installed PgBouncer's current lookup function in database ${database}`);
     });
   }
 }

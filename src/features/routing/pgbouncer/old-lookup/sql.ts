@@ -1,4 +1,5 @@
 // The lookup function of releases up to 0.7, which has a schema of its own. A cluster keeps it while a PgBouncer may call it.
+import { LOOKUP_ROW_SQL } from '../lookup-row.ts';
 
 /** The name of both the schema and the role that owns it. */
 const NAME = 'kornak_pgbouncer';
@@ -49,8 +50,7 @@ CREATE SCHEMA IF NOT EXISTS ${NAME};
 ALTER SCHEMA ${NAME} OWNER TO ${NAME};
 CREATE OR REPLACE FUNCTION ${NAME}.lookup(wanted text) RETURNS TABLE (username text, password text)
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-  SELECT rolname::text, rolpassword FROM pg_catalog.pg_authid
-  WHERE session_user = '${NAME}' AND rolname = wanted AND rolcanlogin AND (rolvaliduntil IS NULL OR rolvaliduntil > now())
+  ${LOOKUP_ROW_SQL} AND session_user = '${NAME}'
 $$;
 ALTER FUNCTION ${LOOKUP} OWNER TO CURRENT_USER;
 DO $$ DECLARE other text; BEGIN
