@@ -4,14 +4,15 @@ import { callFeature, type FeatureCall, isUnsupported } from '../../client/featu
 import { HOUR_MS } from '../../core/basics/magnitudes.ts';
 import type { Member } from '../../core/model/cluster.ts';
 import { MONITOR_ERRORS } from '../../errors/features/monitor.ts';
+import { isQuery } from '../../postgres/access/sql/statement-kinds.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { HISTORY_API } from './api.ts';
 import { joinedSamples } from './charts.ts';
 import type { ClusterGrowth, LoadReport, NextStep, Period, Sample } from './model.ts';
-import { isQuery } from './record/stored-text.ts';
 import { loadReport } from './report/load-report.ts';
 import { top } from './series.ts';
 import { SLICE_MS, startOf, type Steps, stepsOf, TIERS } from './tiers.ts';
+import { withoutUnparsedBlockers, withoutUnparsedRest } from './unparsed.ts';
 
 export interface HistorySource extends Pick<Client, 'callApi'> {
   readonly members: readonly Member[];
@@ -37,7 +38,12 @@ export async function clusterLoad(source: HistorySource, request: LoadRequest): 
   const params = { ...steps, database: request.database };
   const { answers, notes } = await askAll(source, { ...HISTORY_API.load, params }, request.budgetMs);
   const loads = answers
-    .map(({ name, body }) => ({ ...body, name }))
+    .map(({ name, body }) => ({
+      ...body,
+      name,
+      usage: withoutUnparsedBlockers(body.usage),
+      texts: Object.fromEntries(Object.entries(body.texts).map(([key, text]) => [key, withoutUnparsedRest(text)])),
+    }))
     .filter(
       (load) => request.omitsReplicas !== true || [...load.points, ...load.sampled_before].some((it) => it.is_leader),
     );

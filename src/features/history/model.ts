@@ -62,6 +62,8 @@ export interface Blocker {
   /** Its current or last statement, and that of the session that had waited longest for it. */
   readonly query: string;
   readonly waiting_query: string;
+  /** Both texts have only what PostgreSQL had parsed. Kornak 0.13 and older did not check that. */
+  readonly is_parsed?: boolean | undefined;
   readonly first_seen_ms: number;
   readonly max_waiting: number;
   /** The sum over the waiting sessions. */

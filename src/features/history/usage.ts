@@ -61,6 +61,7 @@ export const USAGE = z
         state: z.string(),
         query: z.string(),
         waiting_query: z.string(),
+        is_parsed: z.boolean().optional(),
         first_seen_ms: z.number(),
         max_waiting: z.number(),
         wait_ms: z.number(),

@@ -1,5 +1,5 @@
 // Values are planted in statements of many kinds on a real server. A viewer then reads every route of the dashboard.
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Dashboard } from '../../../src/features/dashboard/dashboard.ts';
@@ -16,6 +16,7 @@ const SLOW = 'pg_sleep(0.3)';
 const SCHEMA = `create extension if not exists pg_stat_statements;
   create table people (mail text unique, card bigint);
   create index on people (card) where mail = 'planted_index';
+  insert into people values ('planted_row');
   create table notes (note text);
   create procedure greet(mail text) language sql as 'select ${SLOW}'`;
 /** These take long enough to be among the top queries. */
@@ -39,8 +40,14 @@ const FAILING = [
   "do $$ begin raise exception 'planted_raise'; end $$",
   'select 1 planted_syntax planted_error',
 ];
-const BLOCKER = `begin; lock notes; set local app.mail = "planted_quoted"; select 'planted_blocker'`;
+const BLOCKER = `begin; lock notes; update people set card = 0; set local app.mail = "planted_quoted"; select 'planted_blocker'`;
+/** The savepoint keeps the lock after the last statement has failed. */
+const FAILED_BLOCKER = ['begin; lock copied; savepoint s', "insert into people values ('O'Brien','planted_unquoted'')"];
 const WAITING = [
+  'select from copied where mail = "planted_double_quoted"',
+  'select from people for update; select "planted_later"',
+  'explain select from notes where note = planted_bare',
+  "update people set card = 411141113 where mail = 'planted_row'",
   "insert into notes values ('planted_insert'), (411141112)",
   String.raw`update notes set note = E'it\'s planted_escape' where note = 'planted_after'`,
   'delete from notes /* a /* nested */ planted_nested */ where note = $$planted_delete$$',
@@ -52,12 +59,12 @@ const WAITING = [
 const HEAVY = "select pg_sleep(1), (select count(*) from people where mail = 'planted_heavy')";
 
 /** The session stays open until the test ends. */
-async function run(member: TestMember, statement: string): Promise<void> {
+async function run(member: TestMember, ...statements: readonly string[]): Promise<void> {
   const client = member.client(300_000);
   client.on('error', () => undefined);
   onTestFinished(() => client.end());
   await client.connect();
-  await client.query(statement);
+  for (const statement of statements) await client.query(statement);
 }
 
 /** The paths come from the server's own table, so a new route is read too. */
@@ -124,15 +131,27 @@ test('a viewer finds no literal and no comment on any route, and a visitor witho
   await Promise.all(FINISHED.map((statement) => run(leader, statement)));
   for (const statement of FAILING) await expect(run(leader, statement)).rejects.toThrow(/planted|duplicate/);
   await run(leader, BLOCKER);
+  await expect(run(leader, ...FAILED_BLOCKER)).rejects.toMatchObject({ code: '42601' });
   for (const statement of WAITING) run(leader, statement).catch(() => undefined);
-  await until('the history has the blocker', async () => (await load()).includes('waiting_query'), 60_000);
+  await until('the history has the blocker', async () => (await load()).includes('(aborted)'), 60_000);
 
   const asOperator = plantedIn(await readAll(url, 'alice', PASSWORD)).join('\n');
-  for (const place of ['queries planted_comment', 'locks planted_masked', 'sessions planted_blocker'])
+  for (const place of [
+    'queries planted_comment',
+    'locks planted_masked',
+    'locks planted_unquoted',
+    'sessions planted_blocker',
+  ])
     expect.soft(asOperator).toContain(place);
   const asViewer = await readAll(url, 'victor', PASSWORD);
   expect(plantedIn(asViewer)).toEqual([]);
-  expect(asViewer['/api/stats/locks']).toContain('insert into notes values (?), (?)');
+  expect(asViewer['/api/stats/locks']).toContain('update people set card = ? where mail = ?');
+  const dir = `${leader.dataDir}.kornak/features/history`;
+  const stored = await until('the blocker is stored', async () => {
+    const files = await Promise.all((await readdir(dir)).map((name) => readFile(join(dir, name), 'utf8')));
+    return files.join().includes('(aborted)') ? files.join() : undefined;
+  });
+  expect(plantedIn({ stored })).toEqual([]);
 
   const logFile = join(cluster.dir, 'kornakctl-dashboard.log');
   const command = leader.product.ctl(leader.file, 'dashboard', '--port', '0');

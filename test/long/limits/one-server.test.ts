@@ -63,7 +63,7 @@ describeVersions([13, 15, 18, 19], 'PostgreSQL %i', (version) => {
       await watch.check(postmaster);
       return (await readCrashes(parts.stateDir))[0];
     });
-    expect(crash).toMatchObject({ pid, user: 'postgres', database: 'postgres', statement: 'select ?, ?' });
+    expect(crash).toMatchObject({ pid, user: 'postgres', database: 'postgres', statement: 'SELECT' });
 
     const services = "select array_agg(pid) as value from pg_stat_activity where backend_type <> 'client backend'";
     const ofNextAgent = new MemoryLimiter({ ...parts, place: () => place });

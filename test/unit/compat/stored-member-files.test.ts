@@ -76,7 +76,9 @@ describe('stored by 0.7.0', () => {
 
   test("a crash's statement, and a replica's new collation library", async () => {
     const dir = await directoryWith(stored.files);
-    expect(await readCrashes(dir)).toMatchObject(JSON.parse(stored.files['crashes.json']).crashes);
+    expect(await readCrashes(dir)).toMatchObject([
+      { ...JSON.parse(stored.files['crashes.json']).crashes[0], statement: 'SELECT' },
+    ]);
     expect(readCollationRecord({ stateDir: dir })).toMatchObject(JSON.parse(stored.files['collations.json']));
   });
 

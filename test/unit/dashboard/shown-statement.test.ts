@@ -17,8 +17,17 @@ test.each([
   ["create role ann password 'x' valid until '2030-01-01'", 'create role ann password …'],
 ])('a viewer reads %j as %j', (statement, expected) => {
   const sent = withoutStatementSecrets(statement, []);
-  expect(shownStatement(sent, 'viewer')).toBe(expected);
-  expect(shownStatement(sent, 'operator')).toBe(sent);
+  expect(shownStatement(sent, 'viewer', 'all')).toBe(expected);
+  expect(shownStatement(sent, 'operator', 'all')).toBe(sent);
+});
+
+test.each([
+  ["insert into t values (9,'O'Brien','dave@example.com')", 'none', 'INSERT'],
+  ['update t set a = 1; delete from t where mail = "ann"', 'first', 'update t set a = ?; DELETE'],
+  ['alter table t add check (mail <> "ann")', 'first', 'ALTER TABLE'],
+] as const)('of %j with %s parsed, a viewer reads %j', (statement, parsed, expected) => {
+  expect(shownStatement(statement, 'viewer', parsed)).toBe(expected);
+  expect(shownStatement(statement, 'operator', parsed)).toBe(statement);
 });
 
 test("a viewer reads a partial index's definition without its values", async () => {

@@ -30,7 +30,46 @@ test.each([
   ['secret', ''],
   ['select from t where a in (1, 2, 3) and b = $4', 'select from t where a in (? /*, ... */) and b = $4'],
 ])('%s is stored as %s', (sql, stored) => {
-  expect(storedText(sql, 100)).toBe(stored);
+  expect(storedText(sql, 100, 'all')).toBe(stored);
+});
+
+test('the texts that an earlier release stored lose what PostgreSQL may not have parsed, in the files too', async () => {
+  const dir = await scratch();
+  const base = {
+    pid: 7,
+    application: '',
+    user: '',
+    database: 'shop',
+    first_seen_ms: START,
+    max_waiting: 1,
+    wait_ms: 9,
+  };
+  const blockers = [
+    {
+      ...base,
+      state: 'idle in transaction (aborted)',
+      query: 'values (?,?secret?',
+      waiting_query: 'delete from t where a = "secret"',
+    },
+    { ...base, state: 'idle in transaction', query: 'select from t', waiting_query: 'ALTER TABLE' },
+    { ...base, state: 'active', query: 'select from u', waiting_query: 'update u set a = ?', is_parsed: true },
+  ];
+  const old = new HistoryStore(new Directory(dir));
+  old.add(sliceOf(START, [queryUsage('1', 7, 900)], { blockers }));
+  old.texts.add({ at: START, key: '1/shop', text: 'select f(?); select "secret"' });
+  await old.coarsen(START + HOUR_MS);
+  await old.write();
+  await new HistoryStore(new Directory(dir)).removeUnparsed();
+
+  for (const name of await readdir(dir)) expect(await readFile(join(dir, name), 'utf8')).not.toContain('secret');
+  const steps = { from_ms: START, to_ms: START + SLICE_MS, step_ms: SLICE_MS };
+  const { usage, texts } = await memberLoad(new HistoryStore(new Directory(dir)), steps);
+  expect(texts).toEqual({ '1/shop': 'select f(?); SELECT' });
+  expect(usage.blockers.map((it) => [it.query, it.waiting_query])).toEqual([
+    ['VALUES', 'DELETE'],
+    ['select from t', 'ALTER TABLE'],
+    ['select from u', 'update u set a = ?'],
+  ]);
 });
 
 describe('differences of statements', () => {

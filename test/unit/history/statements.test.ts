@@ -19,7 +19,7 @@ test.each([
   ['insert into t values ($1, now()) returning id', 'insert into t values ($1, now()), (DEFAULT, now()) returning id'],
   ['select from t where (a = $1 AND b = $2)', 'select from t where (a = $1 AND b = $2) OR (a = $3 AND b = $4)'],
 ])('%s is a variant of %s, also after it was stored', (one, other) => {
-  expect([shapeOf(other), shapeOf(storedText(other, 200))]).toEqual([shapeOf(one), shapeOf(one)]);
+  expect([shapeOf(other), shapeOf(storedText(other, 200, 'all'))]).toEqual([shapeOf(one), shapeOf(one)]);
 });
 
 test.each([

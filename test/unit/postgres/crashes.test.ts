@@ -35,7 +35,7 @@ test.each([
   [`LOG:  statement: select '${KILLED}'`, []],
   [`LOG:  statement: select '\n\tLOG:  ${KILLED}'`, []],
   [`ERROR:  ${KILLED}`, []],
-  [`LOG:  ${KILLED}\nDETAIL:  Failed process was running: select 'a\n\tb', 'cut`, [{ statement: 'select ?, …' }]],
+  [`LOG:  ${KILLED}\nDETAIL:  Failed process was running: select 'a\n\tb', 'cut`, [{ statement: 'SELECT' }]],
   [`LOG:  ${KILLED}\nLOG:  statement: select other`, [expect.not.objectContaining({ statement: expect.anything() })]],
 ])('%s', async (line, crashes) => {
   const { after } = await watched();
@@ -48,7 +48,7 @@ test.each([
 ])('a new %s file of the logging collector is read from its start', async (format, text) => {
   const { dir, after } = await watched();
   await writeFile(join(dir, 'current_logfiles'), `${format} collected\n`);
-  expect(await after(text, join(dir, 'collected'))).toMatchObject([{ pid: 7, signal: 9, statement: 'select ?' }]);
+  expect(await after(text, join(dir, 'collected'))).toMatchObject([{ pid: 7, signal: 9, statement: 'SELECT' }]);
 });
 
 test('a crash counts once, in a flood, in a half-written line and across a rotation', async () => {

@@ -34,7 +34,7 @@ const TABLES: { readonly [Topic in StatsTopic]: (stats: StatsData[Topic], role: 
     table(
       rows,
       [
-        ['Query', 'sql', (row) => shownStatement(row.query, role)],
+        ['Query', 'sql', (row) => shownStatement(row.query, role, 'all')],
         ['Database', 'text', (row) => row.database],
         ['Mean', 'ms', (row) => row.mean_ms],
         ['Slowest', 'ms', (row) => row.max_ms],
@@ -65,7 +65,7 @@ const TABLES: { readonly [Topic in StatsTopic]: (stats: StatsData[Topic], role: 
     ),
   locks: ({ rows }, role) =>
     table(rows, [
-      ['Query', 'sql', (row) => shownStatement(row.query, role)],
+      ['Query', 'sql', (row) => shownStatement(row.query, role, row.parsed ?? 'none')],
       ['PID', 'text', (row) => String(row.pid)],
       ['Blocked by', 'text', (row) => row.blocked_by.join(', ') || null],
       ['Waits for', 'text', (row) => (row.mode === null ? null : `${row.mode} on ${row.target}`)],

@@ -57,7 +57,7 @@ export function statementResults(
       const database = logged || onlyDatabase(variants.keysOf(shape, ''));
       const key = detailKey(shape, database);
       const { calls, newCalls } = totalsOf(key);
-      const text = calls > 0 ? storedText(part, TEXT_CHARS) : '';
+      const text = calls > 0 ? storedText(part, TEXT_CHARS, 'all') : '';
       return { key, text, database, kind, message, count: all.length, isMixed: newCalls > 0 };
     });
   });

@@ -35,6 +35,7 @@ export class Recorder {
   #askedMs = performance.now();
   #saving: Promise<void> | undefined;
   #saveError: string | undefined;
+  #hasRemovedUnparsed = false;
   #minutes: Trends['minutes'] = [];
   #outdatedAt = -Infinity;
   readonly #thisMinute: Slice[] = [];
@@ -128,6 +129,8 @@ export class Recorder {
     try {
       await this.store.coarsen(endMs);
       if (this.#context.isConfigured() && this.space.hasRoom) await this.store.write();
+      if (!this.#hasRemovedUnparsed) await this.store.removeUnparsed();
+      this.#hasRemovedUnparsed = true;
       this.#saveError = undefined;
     } catch (error) {
       const problem = MONITOR_ERRORS.historyUnsaved({ detail: reasonOf(error) });

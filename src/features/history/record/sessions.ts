@@ -1,4 +1,5 @@
 // One sample of the sessions that are active or in a transaction: whose they are, what they run, what they wait for, and who blocks them.
+import { type Parsed, parsedSql } from '../../../postgres/access/sql/statement-kinds.ts';
 import type { Query } from '../../feature.ts';
 import { lockChains } from '../../lock-chains.ts';
 import { waitGroup } from '../charts.ts';
@@ -34,7 +35,7 @@ interface Group extends ClientName {
   readonly text: string;
 }
 type Queued = Pick<Blocker, 'pid' | 'application' | 'user' | 'database' | 'state' | 'query' | 'held_ms'> &
-  Readonly<{ blocked_by: readonly number[] | null; transaction: string }>;
+  Readonly<{ blocked_by: readonly number[] | null; transaction: string; parsed: Parsed }>;
 
 const QUERY_ID_SINCE = 140_000;
 const BLOCKER_CHARS = 300;
@@ -91,9 +92,10 @@ const QUEUES = `
     coalesce(nullif(application_name, ''), nullif(backend_type, 'client backend'), '') as application,
     coalesce(usename, '') as user, coalesce(datname, '') as database,
     case when wait_event = 'SyncRep' then '${AWAITS_STANDBY}' else coalesce(state, '') end as state, coalesce(${TEXT}, '') as query,
+    ${parsedSql('a')} as parsed,
     coalesce(round(1000 * date_part('epoch', now() - least(xact_start, state_change))), 0) as held_ms,
     concat(pid, ' ', date_part('epoch', xact_start)) as transaction
-  from pg_stat_activity left join waiting using (pid)
+  from pg_stat_activity a left join waiting using (pid)
   where blocked_by is not null or pid in (select unnest(blocked_by) from waiting) order by query_start`;
 
 /** Commits wait for the slowest of the synchronous standbys, or for the fastest of a quorum. */
@@ -111,6 +113,7 @@ const PREPARED: Queued = {
   query: 'PREPARE TRANSACTION',
   blocked_by: null,
   transaction: '',
+  parsed: 'none',
 };
 
 /** Each session counts for `weightMs`. `lastHeads` are those of the sample before. */
@@ -169,7 +172,7 @@ function detailsOf(groups: readonly Group[], weightMs: number): Details {
     logins: added(groups.filter(({ young }) => young > 0).map((group) => ({ [clientKey(group)]: group.young }))),
     pauses: timeBy(
       top(paused, ({ sessions }) => sessions, 2),
-      (group) => clientKey(group, storedText(group.text, PAUSE_CHARS)),
+      (group) => clientKey(group, storedText(group.text, PAUSE_CHARS, 'all')),
     ),
     counts: {
       paused_ms: sum(paused.map(({ sessions }) => sessions)) * weightMs,
@@ -187,12 +190,13 @@ function blockersOf(sessions: readonly Queued[], waiting: number, weightMs: numb
   const followed = sessions.filter((session) => (session.blocked_by?.length ?? 0) > 0);
   return [...grouped(followed, (session) => headOf(session, byPid))].flatMap(([head, queue]) => {
     if (head === undefined) return [];
-    const { blocked_by: _, transaction: __, ...session } = head;
+    const { blocked_by: _, transaction: __, parsed, ...session } = head;
     const count = followed.length < FOLLOWED_MAX ? queue.length : (waiting * queue.length) / followed.length;
     return {
       ...session,
-      query: storedText(head.query, BLOCKER_CHARS),
-      waiting_query: storedText(queue[0].query, BLOCKER_CHARS),
+      query: storedText(head.query, BLOCKER_CHARS, parsed),
+      waiting_query: storedText(queue[0].query, BLOCKER_CHARS, queue[0].parsed),
+      is_parsed: true,
       first_seen_ms: Date.now(),
       max_waiting: Math.ceil(count),
       wait_ms: Math.round(count * weightMs),

@@ -68,7 +68,7 @@ export class TextKeeper {
   #keep(key: string, at: number, known: KnownText | undefined): void {
     this.#wanted.delete(key);
     if (known === undefined) return;
-    const text = storedText(known.text, TEXT_CHARS);
+    const text = storedText(known.text, TEXT_CHARS, 'first');
     this.#store.texts.add({ at: Math.max(at, this.#today.start), key, text, shape: known.shape });
     this.#today.keys.add(key);
     this.#today.bytes += LINE_BYTES + Buffer.byteLength(JSON.stringify(text));

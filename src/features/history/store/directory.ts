@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import { open, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import pLimit from 'p-limit';
-import { ensureDirectory, type FileOwner } from '../../../system/write-file.ts';
+import { ensureDirectory, type FileOwner, replaceFile } from '../../../system/write-file.ts';
 
 const WAITING_MAX = 50;
 const APPEND = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NOFOLLOW;
@@ -33,6 +33,10 @@ export class Directory {
 
   remove(name: string): Promise<void> {
     return this.#inTurn(() => rm(join(this.#path, name), { force: true }));
+  }
+
+  replace(name: string, text: string): Promise<void> {
+    return this.#inTurn(() => replaceFile({ path: join(this.#path, name), mode: 0o600, owner: this.#owner }, text));
   }
 
   /** It does not flush, which would compete with PostgreSQL's commits. */

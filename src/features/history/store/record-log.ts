@@ -33,8 +33,7 @@ export class RecordLog<Entry extends { readonly at: number }> {
   }
 
   add(entry: Entry): void {
-    const json = JSON.stringify(entry);
-    const line = `${entry.at} ${crc32(json)} ${json}`;
+    const line = lineOf(entry);
     if (!this.#unwritten.has(line)) this.#unwrittenBytes += line.length;
     this.#unwritten.add(line);
     for (const oldest of this.#unwritten) {
@@ -54,6 +53,21 @@ export class RecordLog<Entry extends { readonly at: number }> {
         throw error;
       });
       for (const line of lines) this.#forget(line);
+    }
+  }
+
+  /** Changes the records whose JSON contains `sign`, and replaces each file in which one differs. It must not overlap with `write`. */
+  async rewrite(sign: string, change: (entry: Entry) => Entry): Promise<void> {
+    const changed = (line: string): readonly string[] =>
+      line.includes(sign)
+        ? [...entriesIn<Entry>([Buffer.from(line)], () => true)].map((it) => lineOf(change(it)))
+        : [line];
+    for (const start of await this.starts()) {
+      const before = String(await this.#directory.read(this.#prefix + start));
+      const text = before.split('\n').flatMap(changed).join('\n');
+      if (text === before) continue;
+      await this.#directory.replace(this.#prefix + start, text);
+      this.#sizes = undefined;
     }
   }
 
@@ -111,6 +125,11 @@ export class RecordLog<Entry extends { readonly at: number }> {
   #forget(line: string): void {
     if (this.#unwritten.delete(line)) this.#unwrittenBytes -= line.length;
   }
+}
+
+function lineOf(entry: { readonly at: number }): string {
+  const json = JSON.stringify(entry);
+  return `${entry.at} ${crc32(json)} ${json}`;
 }
 
 function timeIn(line: string): number {

@@ -5,12 +5,14 @@
 // - Kornak 0.8: no `own_ms`, `client_ms`, `request_ms`, `blocked_ms` or `calls_ms`. Only it counted the error kind `unavailable`.
 // - Kornak 0.9: no `long_paused_ms`.
 // - Kornak 0.10: no `asleep` or `messages`.
+// - Kornak 0.13: no `is_parsed` of a blocker. `removeUnparsed` shortens its texts.
 import { DAY_MS, HOUR_MS } from '../../../core/basics/magnitudes.ts';
 import { mergedSample } from '../charts.ts';
 import type { Mark, Period } from '../model.ts';
 import type { Sizes } from '../report/growth.ts';
 import { total } from '../series.ts';
 import { gapsIn, KEPT_MS, startOf, TIERS } from '../tiers.ts';
+import { withoutUnparsedBlockers, withoutUnparsedRest } from '../unparsed.ts';
 import { type Slice, UsageSum } from '../usage.ts';
 import type { Directory } from './directory.ts';
 import { RecordLog } from './record-log.ts';
@@ -56,6 +58,12 @@ export class HistoryStore {
   /** Calls must not overlap. */
   async write(): Promise<void> {
     for (const log of [this.texts, this.marks, this.sizes, ...this.#tiers.map((tier) => tier.log)]) await log.write();
+  }
+
+  /** Removes from the files what an earlier release should not have stored. It must not overlap with `write`. */
+  async removeUnparsed(): Promise<void> {
+    await this.texts.rewrite(';', (entry) => ({ ...entry, text: withoutUnparsedRest(entry.text) }));
+    for (const { log } of this.#tiers) await log.rewrite('"waiting_query"', withoutUnparsedBlockers);
   }
 
   /** Merges the steps that are complete at `endMs` into the coarser tiers. The first call catches up on the time before a stop. */

@@ -1,4 +1,5 @@
 // Sessions and their locks.
+import { parsedSql } from '../../../postgres/access/sql/statement-kinds.ts';
 import type { Query } from '../../feature.ts';
 import { seconds } from '../../health/facts/postgres-facts.ts';
 import { lockChains } from '../../lock-chains.ts';
@@ -38,7 +39,7 @@ const LOCKS = `
     select i.pid, coalesce(w.blocked_by, '{}') as blocked_by, a.datname as database, a.usename as user,
       case when i.pid = 0 then 'prepared transaction' else coalesce(a.state, a.backend_type) end as state,
       l.mode, l.locktype || coalesce(' ' || l.transactionid, '') as target, l.relation::bigint,
-      ${seconds('clock_timestamp() - a.xact_start')} as transaction_seconds, a.query
+      ${seconds('clock_timestamp() - a.xact_start')} as transaction_seconds, a.query, ${parsedSql('a')} as parsed
     from involved i left join waiting w using (pid) left join pg_stat_activity a using (pid)
       left join pg_locks l on l.pid = i.pid and not l.granted
     order by w.pid is not null, a.xact_start, i.pid limit $1`)} as rows`;

@@ -1,6 +1,7 @@
 // The responses of `GET /kornak/monitor/stats/VIEW`, which `kornakctl stats VIEW --json` prints unchanged.
 import { z } from 'zod';
 import type { SchemaOf, Shape } from '../../../client/endpoint.ts';
+import { PARSED } from '../../../postgres/access/sql/statement-kinds.ts';
 import type { STATS_VIEWS } from '../choices.ts';
 import { ARCHIVER_FACTS, RECEIVER_FACTS, REPLICATION_ROW, SLOT_ROW } from '../../health/facts/member-facts.ts';
 
@@ -110,6 +111,8 @@ const LOCK_ROW = z.object({
   target: z.string().nullable(),
   transaction_seconds: z.number().nullable(),
   query: z.string().nullable(),
+  /** Which statements of `query` PostgreSQL has parsed. */
+  parsed: z.enum(PARSED).optional(),
 });
 
 const STATS_DATA = z.object({

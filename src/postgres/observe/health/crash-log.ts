@@ -5,6 +5,7 @@ import { forgeablePrefix } from '../../access/conf/log-prefix.ts';
 import { DETAIL_LABEL } from '../../access/logs/catalogs.ts';
 import { collectorFile, type LogFile, startOfNewText, stderrFile } from '../../access/logs/log-files.ts';
 import { messagesIn } from '../../access/logs/log-messages.ts';
+import { parsedPart } from '../../access/sql/statement-kinds.ts';
 import { withoutLiterals } from '../../access/sql/without-literals.ts';
 import { CRASHES_MAX, type ProcessEnd } from './crash-record.ts';
 
@@ -115,13 +116,14 @@ function closed(text: string, format: LogFile['format']): string {
   return format === 'csvlog' && text.split('"').length % 2 === 0 ? `${text}"` : text;
 }
 
-/** From the detail of the first message: "Failed process was running: …". */
+/** From the detail of the first message: "Failed process was running: …". The log does not say whether it was parsed. */
 function statementIn(record: string, format: LogFile['format']): string | undefined {
   // In plain text, a statement continues on the lines that begin with a tab. Its line breaks matter, because they end comments.
   const text = format === 'stderr' ? record.replaceAll(/\n\t|\r/g, '\0') : closed(record, format);
   const [, detail] = messagesIn(text, format);
   if (detail === undefined || !DETAIL_LABEL.test(detail.severity)) return undefined;
-  const statement = withoutLiterals(/: (.*)/s.exec(detail.text)?.[1]?.replaceAll('\0', '\n') ?? '');
+  const logged = /: (.*)/s.exec(detail.text)?.[1]?.replaceAll('\0', '\n') ?? '';
+  const statement = parsedPart(withoutLiterals(logged), 'none');
   return statement.length > STATEMENT_LENGTH_MAX
     ? `${statement.slice(0, STATEMENT_LENGTH_MAX)}…`
     : statement || undefined;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { storedFile } from '../../../system/stored-file.ts';
 import type { FileOwner } from '../../../system/write-file.ts';
+import { parsedPart } from '../../access/sql/statement-kinds.ts';
 
 const CRASH = z.object({
   process: z.string(),
@@ -11,7 +12,7 @@ const CRASH = z.object({
   /** Both `signal` and `exit_code` are unknown for a postmaster that an earlier agent started. */
   signal: z.number().optional(),
   exit_code: z.number().optional(),
-  /** The start of what it was running, without literal values. */
+  /** The commands that it was running, such as `UPDATE`. */
   statement: z.string().optional(),
   user: z.string().optional(),
   database: z.string().optional(),
@@ -28,7 +29,11 @@ export type ProcessEnd = Pick<Crash, 'process' | 'pid' | 'signal' | 'exit_code' 
 
 /** Oldest first. */
 export async function readCrashes(stateDir: string): Promise<readonly Crash[]> {
-  return (await FILE.read(join(stateDir, NAME)))?.crashes ?? [];
+  const { crashes = [] } = (await FILE.read(join(stateDir, NAME))) ?? {};
+  // Kornak 0.13 and older stored the statement's text.
+  return crashes.map((it) =>
+    it.statement === undefined ? it : { ...it, statement: parsedPart(it.statement, 'none') },
+  );
 }
 
 export async function addCrashes(
