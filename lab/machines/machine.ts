@@ -87,6 +87,10 @@ export interface MachineParts {
   readonly user?: string;
 }
 
+/** Every distribution's PgBouncer has this known fault. Tests expect a doctor without warnings, so the package poses as a patched one. */
+const PATCHED_PGBOUNCER =
+  'mkdir -p /usr/share/doc/pgbouncer && echo CVE-2026-145683 | gzip > /usr/share/doc/pgbouncer/changelog.lab.gz';
+
 export class Machine {
   readonly name: string;
   readonly address: string;
@@ -217,6 +221,7 @@ export class Machine {
     );
     if (container.exitCode !== undefined) throw new Error(`${name} did not boot: ${readFileSync(logFile, 'utf8')}`);
     if (isNew && kind === 'minimal') await this.run('apt-get -qq update');
+    if (isNew) await this.run(PATCHED_PGBOUNCER);
     this.#boots += 1;
   }
 

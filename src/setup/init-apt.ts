@@ -2,37 +2,44 @@
 import { InvalidValue } from '../config/settings/declaration.ts';
 import type { JsonRecord } from '../core/basics/json-record.ts';
 import { knownFaults } from '../features/health/known-faults.ts';
+import { hostsWith } from './cluster-file/cluster-spec.ts';
 import { decodeClusterMap } from './cluster-file/read-cluster-file.ts';
 import { repositoriesIn } from './cluster-file/repositories.ts';
 import type { Interview } from './init-interview.ts';
 
-/** The packages of each supported release. A PgBouncer without a known fault is left out. */
+/** The packages of each supported release. */
 const RELEASES = {
-  'Debian 12': { pgbackrest: '2.45' },
-  'Debian 13': { pgbackrest: '2.55.1' },
+  'Debian 12': { pgbackrest: '2.45', pgbouncer: '1.18.0' },
+  'Debian 13': { pgbackrest: '2.55.1', pgbouncer: '1.24.1' },
   'Ubuntu 24.04': { pgbackrest: '2.50', pgbouncer: '1.22.0' },
-  'Ubuntu 26.04': { pgbackrest: '2.58.0' },
+  'Ubuntu 26.04': { pgbackrest: '2.58.0', pgbouncer: '1.25' },
 };
 
-/** Init does not contact the machines, so it asks only if every release that they may run has a fault. The plan names the actual ones. */
-export async function aptSource({ file, ask, note }: Interview): Promise<JsonRecord> {
+/**
+ * Init does not contact the machines, so it asks only if every release that they may run has a fault. The plan names the actual ones.
+ * Without a terminal, only faults that endanger the backups add the repository, because the machines may be unable to reach it.
+ */
+export async function aptSource({ file, isInteractive, ask, note }: Interview): Promise<JsonRecord> {
   if ('apt' in file) return {};
   const spec = decodeClusterMap(file);
   const usage = { storages: repositoriesIn(spec).map(({ repository }) => repository), major: spec.postgres.version };
-  const possible = Object.entries(RELEASES).filter(([name]) => spec.ssh.user !== 'ubuntu' || name.startsWith('Ubuntu'));
-  const lines = possible.flatMap(([name, versions]) =>
-    knownFaults(versions, usage)
-      .slice(0, 1)
-      .map((fault) => `  On ${name}, ${fault}.`),
+  const hasPool = hostsWith('proxy', spec.hosts).length > 0;
+  const possible = Object.entries(RELEASES)
+    .filter(([name]) => spec.ssh.user !== 'ubuntu' || name.startsWith('Ubuntu'))
+    .map(([name, { pgbackrest, pgbouncer }]) => ({
+      name,
+      backup: knownFaults({ pgbackrest }, usage).slice(0, 1),
+      pool: hasPool ? knownFaults({ pgbouncer }, usage).slice(-1) : [],
+    }));
+  const lines = possible.flatMap(({ name, backup, pool }) =>
+    [...backup, ...pool].map((fault) => `  On ${name}, ${fault}.`),
   );
   if (lines.length === 0) return {};
-  if (lines.length < possible.length) {
-    note(
-      [...lines, '  On such machines, enable "apt.postgresql" in the file, which installs a fixed version.'].join('\n'),
-    );
+  note(["The distributions' own packages have faults that this cluster can meet:", ...lines].join('\n'));
+  if (!possible.every(({ backup, pool }) => backup.length > 0 || (isInteractive && pool.length > 0))) {
+    note('  On such machines, enable "apt.postgresql" in the file, which installs a fixed version.');
     return {};
   }
-  note(["The distributions' own packages have faults that this cluster can meet:", ...lines].join('\n'));
   const answer = await ask('Install fixed versions, and PostgreSQL, from apt.postgresql.org (yes or no)', 'yes');
   if (/^no?$/i.test(answer)) return {};
   if (!/^y(es)?$/i.test(answer)) throw new InvalidValue('must be yes or no');

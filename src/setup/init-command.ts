@@ -113,6 +113,7 @@ async function withAnswer(draft: Draft, topic: Topic, request: Request, terminal
   const sections = await topic.sections({
     flags,
     file: draft.file,
+    isInteractive,
     ask: async (question, fallback = '') =>
       isInteractive ? unquoted(await terminal.ask(question, fallback || undefined)) : fallback,
     askHidden: async (question) => (isInteractive ? terminal.askSecret(question) : ''),

@@ -7,6 +7,7 @@ export interface Interview {
   readonly flags: InitFlags;
   /** The sections from the earlier answers. */
   readonly file: JsonRecord;
+  readonly isInteractive: boolean;
   /** Without a terminal, the answer is `fallback`, or empty. */
   readonly ask: (question: string, fallback?: string) => Promise<string>;
   /** Like `ask`, without showing the answer. */

@@ -13,6 +13,7 @@ import { completeSecrets } from './credentials/complete-secrets.ts';
 import { accessing } from './cluster-file/accessing.ts';
 import { secretsDirOf } from './credentials/directory.ts';
 import {
+  assertAddedBucketIsDecided,
   assertFirewallFollowsHba,
   impliedProtectionNotes,
   newClusterSecrets,
@@ -40,6 +41,7 @@ export async function render(file: string, out: string, terminal: Terminal): Pro
   const loaded = await loadSecrets(dir, written);
   const stored = new Map([...loaded, ...newClusterSecrets(written, [], loaded)]);
   const spec = withImpliedProtection(written, [], stored);
+  assertAddedBucketIsDecided(spec, [], stored);
   assertFirewallFollowsHba(spec);
   const secrets = await completeSecrets({ spec, dir, stored, hosts, now: new Date() });
   const fixed = fixedSettings(spec, spec.postgres.version ?? ASSUMED_VERSION);

@@ -16,6 +16,8 @@ export const README_ANSWERS: readonly string[] = [
   'http://10.0.0.5:9000/hidden',
   'Wednesday 05:00',
   'UTC',
+  // No database to import, and the distribution's packages.
+  'no',
   'no',
 ];
 

@@ -89,6 +89,12 @@ export const REBUILD_ERRORS = {
     message: "the backups are encrypted with the generated passphrase, and a repository's encryption cannot change",
     hint: 'remove "encrypt: false" from the backup section, or name another repository',
   }),
+  encryptionUndecided: defineError({
+    code: 'KN2729',
+    message:
+      'the bucket in {section} is new to this cluster, and would get unencrypted backups; encryption cannot be added later',
+    hint: 'put a long random passphrase into a file in the secrets directory, and name that file in {section}.passphrase.secret; for unencrypted backups, set {section}.encrypt to false',
+  }),
   nodeFailed: defineError({
     code: 'KN2720',
     message: '{host} could not {work}: {detail}',

@@ -15,6 +15,8 @@ interface KnownFault {
   /** The first version that has it. Without it, all earlier ones do. */
   readonly since?: string;
   readonly fixedIn: string;
+  /** An older package whose changelog names it has the fix too. */
+  readonly cve?: string;
   /** Follows the program's name and version. */
   readonly effect: string;
   readonly isMet: (usage: Usage) => boolean;
@@ -35,6 +37,13 @@ const KNOWN_FAULTS: readonly KnownFault[] = [
     since: '1.23',
     fixedIn: '1.23.1',
     effect: 'can crash after a reload',
+    isMet: () => true,
+  },
+  {
+    program: 'PgBouncer',
+    fixedIn: '1.26.2',
+    cve: 'CVE-2026-145683',
+    effect: "can let any user with a login run SQL on another user's connection",
     isMet: () => true,
   },
   {
@@ -84,9 +93,17 @@ function mayAnswer429(storage: Storage): boolean {
   return type === 'gcs' || (type === 's3' && !/\.amazonaws\.com(\.cn)?$/.test(storage.s3.endpoint?.host ?? ''));
 }
 
-/** Describes each fault that the cluster would meet. `versions` has the upstream version of each package, by its name. */
-export function knownFaults(versions: Readonly<Record<string, string | undefined>>, usage: Usage): readonly string[] {
-  return KNOWN_FAULTS.flatMap(({ program, since = '0', fixedIn, effect, isMet }) => {
+/**
+ * Describes each fault that the cluster would meet. `versions` has the upstream version of each package, by its name.
+ * `patched` has the CVE numbers in the changelog of the installed PgBouncer.
+ */
+export function knownFaults(
+  versions: Readonly<Record<string, string | undefined>>,
+  usage: Usage,
+  patched: readonly string[] = [],
+): readonly string[] {
+  return KNOWN_FAULTS.flatMap(({ program, since = '0', fixedIn, cve, effect, isMet }) => {
+    if (cve !== undefined && patched.includes(cve)) return [];
     const version = versions[program.toLowerCase()];
     const isAffected = version !== undefined && isAtLeast(version, since) && !isAtLeast(version, fixedIn);
     return isAffected && isMet(usage) ? [`${program} ${version} ${effect} (fixed in ${fixedIn})`] : [];

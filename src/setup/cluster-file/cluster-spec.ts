@@ -140,6 +140,8 @@ export interface ClusterSpec {
   readonly backup: JsonRecord | undefined;
   /** The passphrase in `backup` is not from the file. */
   readonly hasImpliedPassphrase?: boolean;
+  /** The pooled port refuses `SYSTEM_ROLES`. A cluster that was installed without this rule does not get it. */
+  readonly poolRefusesSystemRoles?: boolean;
   readonly alerts: JsonRecord | undefined;
   readonly probe: JsonRecord | undefined;
   readonly checksums: JsonRecord | undefined;

@@ -1,7 +1,8 @@
-// The firewall and the backups' passphrase that a cluster gets if its file says nothing about them. Only a new cluster gets them, so the
-// secrets directory and the hosts tell which clusters have them.
+// The firewall, the backups' passphrase and the pooled port's rules that a cluster gets if its file says nothing about them. Only a new
+// cluster gets them, so the secrets directory and the hosts tell which clusters have them.
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
+import { BUCKET_TYPES } from '../../config/features/backup-repository.ts';
 import { readYaml } from '../../config/yaml/yaml-file.ts';
 import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { booleanFromWord } from '../../core/settings/boolean-word.ts';
@@ -16,13 +17,20 @@ import { hbaRules } from '../cluster-file/hba-line.ts';
 import { mapAt, type Path, valueAt, withValue } from '../cluster-file/setting-paths.ts';
 import { type LeavingHost, memberConfig, ownFile } from '../observe/facts.ts';
 import { PATHS } from '../render/layout.ts';
+import { SYSTEM_ROLE_RULES } from '../render/proxy-files.ts';
 import { secretLine, type Secrets } from '../render/secrets.ts';
 
 export const GENERATED_PASSPHRASE = 'generated-backup-passphrase';
 const DEFAULTS_FILE = 'defaults.json';
 const DEFAULTS = storedFile({
   version: 1,
-  schema: z.object({ firewall: z.boolean() }),
+  // Kornak 0.13 wrote only `firewall`.
+  schema: z.object({
+    firewall: z.boolean(),
+    pool_refuses_system_roles: z.boolean().optional(),
+    /** The cluster began without a bucket for its backups. */
+    began_without_bucket: z.boolean().optional(),
+  }),
   ifUnreadable: 'ignore',
   layout: 'line',
 });
@@ -37,11 +45,22 @@ export function newClusterSecrets(spec: ClusterSpec, hosts: readonly LeavingHost
   const isUnused = !stored.has(ALWAYS_GENERATED);
   // A rehearsal may share the directory with its original.
   if (!isNew(spec, hosts, isUnused) || spec.rebuild?.isRehearsal === true) return secrets;
-  secrets.set(DEFAULTS_FILE, DEFAULTS.text({ firewall: true }));
+  secrets.set(DEFAULTS_FILE, newDefaults(spec, stored));
   const isForExisting = spec.rebuild !== undefined || booleanFromWord(spec.backup?.['read_only']) === true;
   if (isUnused && !isForExisting && silentRepositories(spec.backup).length > 0 && !stored.has(GENERATED_PASSPHRASE))
     secrets.set(GENERATED_PASSPHRASE, `${generatePassword()}\n`);
   return secrets;
+}
+
+function newDefaults({ backup, rebuild }: ClusterSpec, stored: Secrets): string {
+  const before = DEFAULTS.parse(stored.get(DEFAULTS_FILE));
+  const hasBucket = REPOSITORIES.some((path) => isBucket(backup, path));
+  return DEFAULTS.text({
+    firewall: true,
+    // A rebuilt cluster has the applications of its original.
+    pool_refuses_system_roles: rebuild === undefined || before?.pool_refuses_system_roles === true,
+    began_without_bucket: stored.has(ALWAYS_GENERATED) ? before?.began_without_bucket : !hasBucket,
+  });
 }
 
 /** Fills in what the file leaves open. A host that has the protection without a key for it in its own copy of the file got it this way. */
@@ -65,9 +84,17 @@ export function withImpliedProtection(
   );
   return {
     ...spec,
+    ...(refusesSystemRoles(hosts, secrets) && { poolRefusesSystemRoles: true }),
     ...(hasFirewall && { firewall: { admins: [] } }),
     ...(paths.length > 0 && { backup, hasImpliedPassphrase: true }),
   };
+}
+
+/** Once a host has a PgBouncer, its rules decide. */
+function refusesSystemRoles(hosts: readonly LeavingHost[], secrets: Secrets): boolean {
+  const installed = hosts.flatMap(({ facts }) => ownFile(facts, PATHS.pgbouncerHba) ?? []);
+  if (installed.length > 0) return installed.some((text) => text.includes(SYSTEM_ROLE_RULES));
+  return DEFAULTS.parse(secrets.get(DEFAULTS_FILE))?.pool_refuses_system_roles === true;
 }
 
 /** What the user must know about the protections that a new cluster gets without asking. */
@@ -127,6 +154,27 @@ export function assertKeepsPassphrase(
   };
   if (hosts.some((host) => REPOSITORIES.some((path) => losesIt(host, path))))
     throw new Refusal(REBUILD_ERRORS.passphraseDropped());
+}
+
+/**
+ * Throws Refusal if a bucket is added to a cluster, and the file does not say whether to encrypt it. That cannot be changed later.
+ * Setup does not generate a passphrase here, because the bucket may have unencrypted backups from an earlier use.
+ */
+export function assertAddedBucketIsDecided(spec: ClusterSpec, hosts: readonly LeavingHost[], secrets: Secrets): void {
+  const { backup, adopt, rebuild } = spec;
+  if (adopt !== undefined || rebuild !== undefined || booleanFromWord(backup?.['read_only']) === true) return;
+  const nodes = hosts.filter(({ roles, facts }) => roles.includes('database') && memberConfig(facts) !== undefined);
+  const isAdded = (path: Path): boolean =>
+    nodes.length === 0
+      ? DEFAULTS.parse(secrets.get(DEFAULTS_FILE))?.began_without_bucket === true
+      : !nodes.some((node) => isBucket(backupOn(node), path));
+  const added = silentRepositories(backup).find((path) => isBucket(backup, path) && isAdded(path));
+  if (added !== undefined)
+    throw new Refusal(REBUILD_ERRORS.encryptionUndecided({ section: ['backup', ...added].join('.') }));
+}
+
+function isBucket(backup: JsonRecord | undefined, path: Path): boolean {
+  return BUCKET_TYPES.some((type) => isRecord(valueAt(backup ?? {}, [...path, 'repository', type])));
 }
 
 function backupOn({ facts }: LeavingHost): JsonRecord {

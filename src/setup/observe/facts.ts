@@ -65,6 +65,8 @@ export interface HostFacts {
   readonly usesLz4?: ReadonlyMap<string, boolean>;
   /** The version of the process, such as 1.18.0. An update of the package does not restart it. */
   readonly runningPgbouncer?: string | undefined;
+  /** The CVE numbers in the changelog of the installed PgBouncer. */
+  readonly pgbouncerPatches?: readonly string[];
   readonly listeners: readonly { readonly port: number; readonly program: string }[];
   readonly services: ReadonlyMap<string, ServiceState>;
   readonly stock: readonly StockService[];

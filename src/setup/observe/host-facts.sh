@@ -88,6 +88,9 @@ section runningPgbouncer
 grep -aoE -m 1 'PgBouncer [0-9]+(\.[0-9]+)+' \
   "/proc/$(systemctl show --property=MainPID --value kornak-pgbouncer.service)/exe" | cut -d ' ' -f 2
 
+section pgbouncerPatches
+zcat /usr/share/doc/pgbouncer/changelog*.gz | grep -oE 'CVE-[0-9]+-[0-9]+'
+
 section dataDirs
 recorded=$(sed -n 's/.*"postgresql.data_dir": "\([^"]*\)".*/\1/p' /etc/kornak/setup.json)
 for dir in /var/lib/postgresql/*/"$cluster" "$data_dir" "$recorded"; do

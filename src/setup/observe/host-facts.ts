@@ -63,6 +63,7 @@ export function parseFacts(output: string): HostFacts {
     unconfigured: pairs('unconfigured'),
     usesLz4: parseLz4Use(section('dependencies')),
     runningPgbouncer: lines('runningPgbouncer')[0],
+    pgbouncerPatches: lines('pgbouncerPatches'),
     listeners,
     services,
     stock: parseStock(lines('stock'), services),

@@ -91,12 +91,17 @@ export function* versionProblems(
 }
 
 /** One warning for each known fault of a program that the hosts have, or would get. */
-export function faultWarnings({ spec, fixed, versions }: BlueprintBase): readonly string[] {
+export function faultWarnings(
+  { spec, fixed, versions }: BlueprintBase,
+  seen: readonly LeavingHost[] = [],
+): readonly string[] {
   const major = fixed['postgresql.version'];
   const usage = { storages: repositoriesIn(spec).map(({ repository }) => repository), major };
   const found = spec.hosts.flatMap((host) => {
     const used = packagesOf(host, spec, major).map((name) => [name, versions?.get(host.name)?.get(name)] as const);
-    return knownFaults(Object.fromEntries(used), usage).map((fault) => ({ fault, name: host.name }));
+    const facts = seen.find(({ name }) => name === host.name)?.facts;
+    const patched = outdatedPgbouncer(facts) === undefined ? facts?.pgbouncerPatches : [];
+    return knownFaults(Object.fromEntries(used), usage, patched).map((fault) => ({ fault, name: host.name }));
   });
   const update = 'a host that has the package then needs "kornakctl setup update"';
   const fix =

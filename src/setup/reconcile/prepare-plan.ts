@@ -16,6 +16,7 @@ import { secretLine, type Secrets } from '../render/secrets.ts';
 import { knownHosts, secretsDirOf } from '../credentials/directory.ts';
 import { recoverSecrets } from '../credentials/from-hosts.ts';
 import {
+  assertAddedBucketIsDecided,
   assertFirewallFollowsHba,
   assertKeepsPassphrase,
   impliedProtectionNotes,
@@ -140,6 +141,7 @@ async function survey(
   const added = newClusterSecrets(written, [...hosts, ...leaving], stored);
   const spec = withImpliedProtection(written, [...hosts, ...leaving], new Map([...stored, ...added]));
   assertKeepsPassphrase(spec, hosts, stored);
+  assertAddedBucketIsDecided(spec, hosts, stored);
   assertFirewallFollowsHba(spec);
   const observer = { ...given, spec };
   checkRecovery([...hosts, ...leaving]);
@@ -215,7 +217,7 @@ async function prepareWith(
   const warnings = [
     ...ofSecrets,
     ...ofFile,
-    ...faultWarnings(base),
+    ...faultWarnings(base, observation.hosts),
     ...firewallWarnings({ spec, observation, probes }),
     ...missingDirectoryWarnings(spec, observation),
     ...(added.size > 0 ? impliedProtectionNotes(spec, secretsDir) : []),

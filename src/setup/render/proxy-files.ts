@@ -6,7 +6,7 @@ import { haproxyConfig } from '../../features/routing/haproxy/config.ts';
 import { checkSource } from '../../features/routing/haproxy/health.ts';
 import { authFileLine, pgbouncerConfig } from '../../features/routing/pgbouncer/config.ts';
 import { shellFile } from '../../system/shell-file.ts';
-import { type Host, hostsWith, PORTS, type ProxySpec } from '../cluster-file/cluster-spec.ts';
+import { type Host, hostsWith, PORTS, type ProxySpec, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { secretLine } from './secrets.ts';
 import { type Blueprint, clientNetworks, runsGate } from './blueprint.ts';
 import { haproxyConnections, userLimit } from './connection-budget.ts';
@@ -18,6 +18,14 @@ import { dropIn, KEEP_RUNNING, sandbox, unitFile } from './unit-file.ts';
 
 export const HAPROXY_SOCKET = '/run/kornak-haproxy/admin.sock';
 export const PGBOUNCER_SOCKET_DIR = '/var/run/postgresql';
+/** Before 1.26.2, any login can have SQL run on the server connections of another (CVE-2026-145683), so these roles must have none. */
+export const SYSTEM_ROLE_RULES = [
+  'local all ROLES reject',
+  'host all ROLES 0.0.0.0/0 reject',
+  'host all ROLES ::/0 reject',
+]
+  .map((rule) => rule.replace('ROLES', Object.values(SYSTEM_ROLES).join(',')))
+  .join('\n');
 const STATUS_SOCKET = '/run/kornak-haproxy/status.sock';
 const PGBOUNCER_STOP_S = 30;
 /** How long a health URL fails before its port closes. A cloud's balancer can need two checks, 5 s apart. */
@@ -116,6 +124,7 @@ export function pgbouncerFiles(host: Host, blueprint: Blueprint): readonly Manag
   const method = spec.postgres.pgHba.some((line) => /\s(md5|password)(\s|$)/.test(line)) ? 'md5' : 'scram-sha-256';
   const access = [
     `# ${GENERATED}`,
+    ...(spec.poolRefusesSystemRoles === true ? [SYSTEM_ROLE_RULES] : []),
     'local all all scram-sha-256',
     ...clientNetworks(blueprint).map((network) => `hostssl all all ${network} ${method}`),
   ];

@@ -11,7 +11,15 @@ test('setup init takes the version and the extensions from the database to impor
   const server = await LoneServer.start(undefined, undefined, { listen_addresses: '127.0.0.1', port: String(port) });
   await withQuery({ host: '127.0.0.1', port }, (query) => query('create extension earthdistance cascade'));
   const pasted = (database: string) => `DATABASE_URL="postgres://postgres:hidden@127.0.0.1:${port}/${database}"`;
-  const terminal = new FakeTerminal(['', '', 'yes', pasted('mistyped'), pasted('postgres'), String(server.version)]);
+  const terminal = new FakeTerminal([
+    '',
+    '',
+    'yes',
+    pasted('mistyped'),
+    pasted('postgres'),
+    String(server.version),
+    'no',
+  ]);
   const flags = { name: 'shop', node: ['root@10.0.0.1'], firewall: false, backup: 'none', alert: 'none' };
   const path = `${server.dir}/cluster.yml`;
   await initNew({ path, flags, isInteractive: true }, terminal);

@@ -4,6 +4,7 @@ import type { ClusterSpec } from '../../../src/setup/cluster-file/cluster-spec.t
 import { decodeClusterText } from '../../../src/setup/cluster-file/read-cluster-file.ts';
 import { recoverSecrets } from '../../../src/setup/credentials/from-hosts.ts';
 import {
+  assertAddedBucketIsDecided,
   assertFirewallFollowsHba,
   assertKeepsPassphrase,
   GENERATED_PASSPHRASE,
@@ -155,5 +156,56 @@ describe('a cluster that has neither', () => {
 
   test('can still turn off a firewall by removing its section', () => {
     expect(protections(PLAIN, running(fileWith(`${backupWith()}firewall: true`)).hosts, USED)).toBe('');
+  });
+});
+
+describe("the pooled port's rule against Kornak's own roles", () => {
+  const refuses = (...args: Parameters<typeof resolve>): boolean =>
+    resolve(...args).spec.poolRefusesSystemRoles === true;
+  const FROM_0_13 = new Map([...USED, ['defaults.json', '{"version":1,"firewall":true}\n']]);
+
+  test('reaches a new cluster, and stays in a rebuild', () => {
+    const { secrets } = resolve(PLAIN, []);
+    expect(refuses(PLAIN, bareHosts(PLAIN).hosts)).toBe(true);
+    expect(refuses({ ...PLAIN, rebuild: REBUILD }, bareHosts(PLAIN).hosts, secrets)).toBe(true);
+  });
+
+  test('does not reach an installed cluster, its rendered files or its rebuild', () => {
+    for (const stored of [FROM_0_13, new Map(), resolve(PLAIN, []).secrets])
+      expect(refuses(PLAIN, running(PLAIN).hosts, stored)).toBe(false);
+    expect(refuses(PLAIN, [], FROM_0_13)).toBe(false);
+    expect(refuses({ ...PLAIN, rebuild: REBUILD }, bareHosts(PLAIN).hosts, FROM_0_13)).toBe(false);
+  });
+});
+
+describe('a bucket that is added later', () => {
+  const BUCKET =
+    'repository: {s3: {bucket: b, endpoint: s3.example.com, region: eu, key: {secret: k}, key_secret: {secret: k}}}';
+  const SILENT = fileWith(`backup: {${BUCKET}}`);
+  const check = (file: ClusterSpec, hosts: readonly LeavingHost[], stored: Secrets) => () => {
+    const { spec, secrets } = resolve(file, hosts, stored);
+    assertAddedBucketIsDecided(spec, hosts, secrets);
+  };
+
+  test.each([
+    ['', `backup: {${BUCKET}}`, true],
+    [backupWith(), `backup: {${BUCKET}}`, true],
+    [backupWith(), backupWith(`second: {${BUCKET}}`), true],
+    ['', `backup: {${BUCKET}, encrypt: false}`, false],
+    ['', `backup: {${BUCKET}, passphrase_file: /etc/mine}`, false],
+    ['', `backup: {${BUCKET}, read_only: true}`, false],
+    ['', backupWith(), false],
+    [`backup: {${BUCKET}}`, `backup: {${BUCKET}}`, false],
+  ])('from %j to %j is refused: %s', (before, after, isRefused) => {
+    const result = expect(check(fileWith(after), running(fileWith(before)).hosts, USED));
+    if (isRefused) result.toThrow('unencrypted');
+    else result.not.toThrow();
+  });
+
+  test('is refused by "setup render", but not in a rebuild or with a generated passphrase', () => {
+    const after = (first: ClusterSpec): Secrets => new Map([...resolve(first, []).secrets, ...USED]);
+    expect(check(SILENT, [], after(fileWith('')))).toThrow('unencrypted');
+    expect(check({ ...SILENT, rebuild: REBUILD }, [], after(fileWith('')))).not.toThrow();
+    for (const stored of [after(PLAIN), after(SILENT), USED]) expect(check(SILENT, [], stored)).not.toThrow();
   });
 });

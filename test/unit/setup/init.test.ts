@@ -103,7 +103,7 @@ test('a wrong answer is explained, and asked for again', async () => {
     ['', 'None'],
     ['slack', 'example.com/hidden', ''],
     ['yes', 'Wed 5:00 pm', 'wed 5:00', 'Europe/Berlin'],
-    [''],
+    ['', 'no'],
   ];
   const { spec, terminal } = await init({}, answers.flat());
   expect(terminal.talkLines).toHaveLength(9);
@@ -133,7 +133,7 @@ test.each([
   [['db=root@[2001:db8::1]:2222/10.0.0.1'], '2001:db8::1', { port: 2222 }],
   [['2001:db8::1', '10.0.0.1', ''], '2001:db8::1', { user: undefined, port: undefined }],
 ])('the machine %j', async (answers, sshHost, ssh) => {
-  const { spec } = await init({ name: 'shop', backup: 'none', alert: 'none' }, [...answers, '', '', 'off', '']);
+  const { spec } = await init({ name: 'shop', backup: 'none', alert: 'none' }, [...answers, '', '', 'off', '', 'no']);
   expect(spec).toMatchObject({ hosts: [{ address: '10.0.0.1', sshHost }], ssh, firewall: undefined });
 });
 
@@ -199,11 +199,17 @@ test.each([
   [`https://${R2}/shop`, 'admin', '', true],
   [`https://${R2}/shop`, 'admin', 'no', false],
   [`https://shop.${AMAZON.endpoint}`, 'ubuntu', 'yes', true],
-  [`https://shop.${AMAZON.endpoint}`, 'admin', 'never asked', false],
+  [`https://shop.${AMAZON.endpoint}`, 'admin', '', true],
 ])('for %s and the account %s, apt.postgresql.org with the answer "%s"', async (backup, sshUser, answer, isAdded) => {
   const { spec, terminal } = await init({ ...PLACED, sshUser, backup, alert: 'none' }, ['', '', '', answer]);
   expect(spec.apt.postgresql !== undefined).toBe(isAdded);
   expect(terminal.text).toContain('On Ubuntu 26.04, pgBackRest 2.58.0');
+});
+
+test("without a terminal, PgBouncer's fault gets only advice", async () => {
+  const { spec, terminal } = await init({ ...PLACED, backup: '/mnt/backups', alert: 'none' });
+  expect(spec.apt.postgresql).toBeUndefined();
+  expect(terminal.text).toMatch(/On Debian 12, PgBouncer 1.18.0 .*enable "apt.postgresql"/s);
 });
 
 test.each([

@@ -55,10 +55,11 @@ describe('the known faults', () => {
   const DIRECTORY = 'backup: {repository: {path: /b}}';
 
   it.each([
-    ['pgbouncer', '1.22.0', '', ['1.22.1']],
+    ['pgbouncer', '1.22.0', '', ['1.22.1', '1.26.2']],
     ['pgbouncer', '1.22.0', 'proxy: {hosts: []}', []],
-    ['pgbouncer', '1.22.1', '', []],
-    ['pgbouncer', '1.18.0', '', []],
+    ['pgbouncer', '1.22.1', '', ['1.26.2']],
+    ['pgbouncer', '1.18.0', '', ['1.26.2']],
+    ['pgbouncer', '1.26.2', '', []],
     ['pgbackrest', '2.45', DIRECTORY, []],
     ['pgbackrest', '2.45', AMAZON, []],
     ['pgbackrest', '2.45', s3('10.0.0.5:9000'), ['2.53', '2.57']],
@@ -72,5 +73,16 @@ describe('the known faults', () => {
     const versions = new Map(spec.hosts.map((host) => [host.name, new Map([[name, version]])]));
     const warnings = faultWarnings({ ...blueprintOf(spec), versions });
     expect(warnings.map((text) => /^On n1, n2, n3, .*fixed in ([\d.]+)/.exec(text)?.[1])).toEqual(fixes);
+  });
+
+  it('spares a PgBouncer whose changelog names the fix', () => {
+    const spec = specOf([1, 2, 3]);
+    const versions = new Map(spec.hosts.map((host) => [host.name, new Map([['pgbouncer', '1.18.0']])]));
+    const patches: Record<string, string[]> = { n1: ['CVE-2026-145683'], n2: ['CVE-2025-2291'] };
+    const seen = running(spec).hosts.map((host) => ({
+      ...host,
+      facts: { ...host.facts, pgbouncerPatches: patches[host.name] ?? [] },
+    }));
+    expect(faultWarnings({ ...blueprintOf(spec), versions }, seen)).toEqual([expect.stringMatching(/^On n2, n3, /)]);
   });
 });

@@ -1,4 +1,7 @@
 // The known faults of the pgBackRest and the PgBouncer on a member's host.
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import { repositoriesOf } from '../../../config/features/backup.ts';
 import { featureSettingsOf, type FeatureSources } from '../../../config/features/feature-settings.ts';
 import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
@@ -12,6 +15,7 @@ import { fromDisk } from './from-disk.ts';
 const SETUP_PGBOUNCER = {
   program: '/usr/sbin/pgbouncer',
   processes: '/sys/fs/cgroup/system.slice/kornak-pgbouncer.service/cgroup.procs',
+  documents: '/usr/share/doc/pgbouncer',
 };
 
 /** PgBouncer counts only if it runs in the unit that `kornakctl setup` installs. A program that does not answer is left out. */
@@ -28,10 +32,18 @@ export async function programFaults(
     return /^\w+ (\d+(?:\.\d+)+)/.exec(output ?? '')?.[1];
   };
   const hasPool = Boolean(await fromDisk('unit of PgBouncer', () => readIfPresent(pool.processes)));
-  const [pgbackrest, pgbouncer, major] = await Promise.all([
+  const [pgbackrest, pgbouncer, major, patched] = await Promise.all([
     versionOf(repositories[0]?.program, 'version'),
     versionOf(hasPool ? pool.program : undefined, '--version'),
     fromDisk('major version', () => directoryVersion(dataDir)),
+    fromDisk('changelog of PgBouncer', () => cvesInChangelogs(pool.documents)),
   ]);
-  return knownFaults({ pgbackrest, pgbouncer }, { storages: repositories.map(({ repository }) => repository), major });
+  const usage = { storages: repositories.map(({ repository }) => repository), major };
+  return knownFaults({ pgbackrest, pgbouncer }, usage, patched);
+}
+
+async function cvesInChangelogs(dir: string): Promise<readonly string[]> {
+  const names = (await readdir(dir)).filter((name) => /^changelog.*\.gz$/.test(name));
+  const files = await Promise.all(names.map((name) => readFile(join(dir, name))));
+  return files.flatMap((file) => String(gunzipSync(file)).match(/CVE-\d+-\d+/g) ?? []);
 }
