@@ -69,7 +69,7 @@ async function nextSlice(sampler: Sampler, at: number): Promise<Slice> {
   const dueMs = performance.now() + 1_100;
   await until('the counters are due', () => performance.now() > dueMs);
   await sampler.sample();
-  return sampler.finish(at);
+  return (await sampler.finish(at)).slice;
 }
 
 describeVersions([12, 13, 14, 15, 16, 17, 18, 19], 'the load history on PostgreSQL %i', (version) => {
