@@ -2,22 +2,15 @@
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import type { Warning } from '../../errors/problem.ts';
 
-/** For a manual failover. A leader that is still there hands over with all of its WAL. */
-export function quorumWarnings({ leader, members, sync }: ClusterView, candidate: Member): readonly Warning[] {
+/** For a manual failover. The keys of a dead leader and of a dead replica remain for a while, so they do not show that either will take part. */
+export function quorumWarnings({ leader, sync }: ClusterView, candidate: Member): readonly Warning[] {
   const { voters, quorum } = sync.value;
-  const names = voters.map((name) => name.toLowerCase());
-  if (leader !== undefined || !names.includes(candidate.name.toLowerCase())) return [];
-  const received = ({ data }: Member): bigint => data.receiveLsn ?? data.xlogLocation ?? 0n;
-  const covered = members
-    .filter(
-      (member) => member === candidate || (member.data.state === 'running' && received(member) <= received(candidate)),
-    )
-    .map(({ name }) => name.toLowerCase());
-  const others = voters.filter((name) => !covered.includes(name.toLowerCase()));
-  if (voters.length - others.length > quorum) return [];
+  const others = voters.filter((name) => name.toLowerCase() !== candidate.name.toLowerCase());
+  if (quorum === 0 || others.length === voters.length) return [];
+  const condition = leader === undefined ? '' : ` if ${leader.name} has failed, and`;
   return [
     {
-      message: `${others.join(' or ')} may have acknowledged commits that ${candidate.name} lacks, and this failover would lose them.`,
+      message: `${others.join(' or ')} may have acknowledged commits that ${candidate.name} lacks. This failover loses them${condition} if that member cannot vote.`,
       hint: 'run "kornakctl recover --plan" to see which member must return for a failover without loss',
     },
   ];
