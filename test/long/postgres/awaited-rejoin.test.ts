@@ -7,6 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Client } from 'pg';
 import { archivingCommands, BACKUP_SCRIPTS, stopUploadsCommand } from '../../../src/config/features/backup-commands.ts';
 import { wrapperScript } from '../../../src/features/backup/member/scripts.ts';
+import { readyFiles } from '../../../src/postgres/jobs/archiving/archive-ready.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
 import { eventually } from '../../support/real-clock.ts';
 
@@ -70,4 +71,22 @@ test('it is rewound although the archive hangs, and waiting commits have all ord
   await a.done({ kind: 'startStandby', follow: from, settings, ...AWAITED });
   expect(await Promise.all(commits)).toMatchObject(commits.map(() => ({ rowCount: 1 })));
   expect(await b.sql('SELECT DISTINCT n FROM visits')).toEqual([{ n: 1 }]);
+});
+
+test('an archive that is slow but works gets all WAL before the rewind, although commits wait', async () => {
+  const bench = new PostgresBench();
+  onTestFinished(() => bench.close());
+  const dir = bench.directory('archive');
+  const archive_command = `test -e ${dir}/open && sleep 1 && cp %p ${dir}/%f`;
+  const a = await bench.member('a', { archiving: () => ({ archive_command }) });
+  await a.done({ kind: 'bootstrap', settings });
+  await a.done({ kind: 'startPrimary', settings });
+  for (let count = 0; count < 4; count += 1) await a.sql('SELECT txid_current(), pg_switch_wal()', 'CHECKPOINT');
+  await a.server.kill(5_000);
+  const ready = await readyFiles(a.options.dataDir);
+  expect(ready.length).toBeGreaterThan(3);
+
+  writeFileSync(join(dir, 'open'), '');
+  await a.done({ kind: 'recoverCrash', ...AWAITED });
+  expect(readdirSync(dir)).toEqual(expect.arrayContaining([...ready]));
 });

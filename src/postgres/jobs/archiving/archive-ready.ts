@@ -11,10 +11,8 @@ import { exists } from '../../../system/write-file.ts';
 
 const ONE_SEGMENT_MS = 60_000;
 const ALL_SEGMENTS_MS = 600_000;
-/** For an archive that may hang, where the WAL has another way into it or commits are waiting. */
+/** The limit for one file while commits wait for this member. The rest may be the only copy, so a working archive gets all of it. */
 const STALLED_MS = 10_000;
-/** All the time that Kornak's own archive gets while commits are waiting. */
-const AWAITED_MS = 2_000;
 const TRIES = 2;
 const STATUS_DIR = 'pg_wal/archive_status';
 
@@ -45,15 +43,8 @@ function limitedTo(context: ShellContext, limitMs: number): ShellContext {
   return { ...context, deadline: atMost(context.deadline, limitMs) };
 }
 
-/**
- * With Kornak's own backups, the other members keep unarchived WAL and fill the gap. For any other archive this may be the
- * last chance, so it continues for as long as it stores files.
- */
-function limitsFor(isOwn: boolean, { isAwaited }: Awaited): { readonly oneMs: number; readonly allMs: number } {
-  return {
-    oneMs: isOwn || isAwaited === true ? STALLED_MS : ONE_SEGMENT_MS,
-    allMs: isOwn && isAwaited === true ? AWAITED_MS : ALL_SEGMENTS_MS,
-  };
+export function isOwnCommand({ options }: ShellContext, command: string | undefined): boolean {
+  return command !== undefined && command === options.archiving?.()?.['archive_command'];
 }
 
 /** Undefined if the server does not archive. */
@@ -80,9 +71,8 @@ export async function archiveReady(context: JobContext, job: Awaited): Promise<v
   if (ready.length === 0) return;
   const command = await archiveCommand(context);
   if (command === undefined) return;
-  const isOwn = command === options.archiving?.()?.['archive_command'];
-  const { oneMs, allMs } = limitsFor(isOwn, job);
-  const limited = limitedTo(context, allMs);
+  const oneMs = job.isAwaited === true ? STALLED_MS : ONE_SEGMENT_MS;
+  const limited = limitedTo(context, ALL_SEGMENTS_MS);
   options.note?.(`archiving the WAL that PostgreSQL has left: ${ready.length} files, starting with ${ready[0]}`);
   for (const [index, name] of ready.entries()) {
     context.progress(`archiving ${name}`, Math.floor((100 * index) / ready.length));
@@ -92,7 +82,7 @@ export async function archiveReady(context: JobContext, job: Awaited): Promise<v
         `could not archive ${ready.length - index} WAL segments, starting with ${name}: ${failure}`,
         'WARNING',
       );
-      if (isOwn) await stopUploads(context);
+      if (isOwnCommand(context, command)) await stopUploads(context);
       return;
     }
     await markArchived(options.dataDir, name);

@@ -10,7 +10,7 @@ import { ensureDirectory, exists, syncDirectory } from '../../../system/write-fi
 import type { Binaries } from '../../access/programs/binaries.ts';
 import type { JobContext } from '../context/job-context.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
-import { markArchived, readyFiles, serverSetting } from './archive-ready.ts';
+import { isOwnCommand, markArchived, readyFiles, serverSetting } from './archive-ready.ts';
 import { archiveBacklogFile } from './backlog-command.ts';
 import {
   BACKLOG_DIR,
@@ -52,7 +52,7 @@ async function isLeftBehind(context: JobContext, next: 'standby' | 'replaced'): 
     ['archive_mode', 'archive_command'].map((name) => serverSetting(context, name)),
   );
   if (mode === 'off' || (mode === 'always' && next === 'standby')) return false;
-  return command === undefined || command !== options.archiving?.()?.['archive_command'];
+  return !isOwnCommand(context, command);
 }
 
 /** Hard links take no time and no space. A file that cannot be linked is recorded too, and so reported as lost. */

@@ -3,6 +3,7 @@ import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { atMost, type Deadline, deadlineIn, poll, remainingMs } from '../../../system/deadline.ts';
 import { JobFailure } from '../../access/base/job-failure.ts';
+import { isOwnCommand, serverSetting } from './archive-ready.ts';
 import type { JobContext } from '../context/job-context.ts';
 import { killServer } from '../../access/processes/kill-server.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
@@ -15,7 +16,7 @@ const KILL_MS = 1_000;
 const ARCHIVING_MS = 120_000;
 /** The wait when there is no other leader, so that this member must start soon. */
 const ALONE_MS = 1_000;
-/** The wait when the new leader's commits need this member. */
+/** The wait when the new leader's commits need this member. Only for Kornak's own command: another may leave half a file when it is killed. */
 const AWAITED_MS = 5_000;
 
 /** Matches with or without `cluster_name`. */
@@ -65,10 +66,11 @@ function hasOnlyArchiver(postmaster: PostmasterId, wasPrimary: boolean): boolean
   return others.length > 0 && others.every((text) => ARCHIVER.test(text));
 }
 
-function patienceMs(job: Job): number {
+async function patienceMs(context: JobContext, job: Job): Promise<number> {
   const isAlone = job.kind === 'startPrimary' || (job.kind === 'startStandby' && job.follow === undefined);
   if (isAlone) return ALONE_MS;
-  return 'isAwaited' in job ? AWAITED_MS : ARCHIVING_MS;
+  const isShort = 'isAwaited' in job && isOwnCommand(context, await serverSetting(context, 'archive_command'));
+  return isShort ? AWAITED_MS : ARCHIVING_MS;
 }
 
 /** Before a job uses the directory, gives the archiver of the stopped server a limited time to finish. */
@@ -78,7 +80,8 @@ export async function endArchiving(context: JobContext, job: Job): Promise<void>
   const { options, deadline } = context;
   context.progress('waiting until the stopped PostgreSQL has archived its WAL');
   context.archive.resumeArchiving();
-  await awaitOrKill(options, left, atMost(deadline, Math.min(patienceMs(job), remainingMs(deadline) / 2)));
+  const limitMs = await patienceMs(context, job);
+  await awaitOrKill(options, left, atMost(deadline, Math.min(limitMs, remainingMs(deadline) / 2)));
 }
 
 /** Runs before the agent exits, because nothing else would know that this server is only archiving, or kill it. */
