@@ -1,6 +1,6 @@
 import { TAKEN_ARCHIVE } from '../../ctl/cautions.ts';
 import { command, type FlagsOf } from '../../ctl/command-definition.ts';
-import { PLAN_OPTIONS } from '../../ctl/shared-options.ts';
+import { PLAN_OPTIONS, repeated } from '../../ctl/shared-options.ts';
 
 export const restoreCommand = command('restore [cluster]', {
   group: 'Back up and restore',
@@ -35,6 +35,7 @@ export const restoreCommand = command('restore [cluster]', {
     '-m, --member <name>':
       'member that restores the data and becomes the leader; for an inspection, the member with the copy',
     '--overwrite <member>': 'restore on this replica and delete its data first, if no disk has room for a second copy',
+    '--revive <role>': repeated('give this role the login, password and access that it had at the target'),
     '--inspect': 'open the restored copy read-only on another port, and leave the cluster alone',
     '--port <port>': 'port for --inspect; the default is any free one',
     '--end-inspection': 'stop and delete the copy that --inspect opened',

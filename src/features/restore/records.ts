@@ -46,6 +46,8 @@ export interface Extracted {
 export interface Passwords {
   /** The current passwords that the copy gets. Absent if they could not be read. */
   readonly kept?: readonly { readonly name: string; readonly verifier: string | null }[];
+  /** What keeps out those whom the primary refuses. Absent if it was not asked, as by Kornak 0.13 and older. */
+  readonly statements?: readonly string[];
   readonly notes: readonly string[];
 }
 

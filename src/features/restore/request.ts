@@ -33,6 +33,8 @@ export interface RestoreRequest {
   readonly wal_archive?: string | undefined;
   /** Delete the data of the restoring member first, to make room. */
   readonly overwrite?: boolean | undefined;
+  /** In place: the roles that get their login, password and access of the target, although they have lost them since. */
+  readonly revive?: readonly string[] | undefined;
   readonly inspect?: boolean | undefined;
   readonly port?: number | undefined;
 }
@@ -77,6 +79,7 @@ export const RESTORE_REQUEST: z.ZodType<RestoreRequest> = z
     from_basebackup: PATH.optional(),
     wal_archive: PATH.optional(),
     overwrite: z.boolean().optional(),
+    revive: z.array(TEXT).optional(),
     inspect: z.boolean().optional(),
     port: z.int('must be a number from 1 to 65535').min(1).max(65_535).optional(),
   })
@@ -102,6 +105,7 @@ function conflictIn(request: RestoreRequest): string | undefined {
   if (isBaseBackup && choice !== undefined) return `--${choice.replace('_', '-')} does not apply to --from-basebackup`;
   if (request.port !== undefined && request.inspect !== true) return '--port needs --inspect';
   if (request.overwrite === true && request.inspect === true) return '--overwrite does not apply to --inspect';
+  if (request.revive !== undefined && request.inspect === true) return '--revive does not apply to --inspect';
   const hasSides = !['name', 'latest', 'backup'].includes(request.target.kind);
   return request.exclusive === true && !hasSides ? '--exclusive needs --to-time, --to-lsn or --to-xid' : undefined;
 }

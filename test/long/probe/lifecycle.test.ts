@@ -54,7 +54,7 @@ describe.skipIf(installedMissing())('the probe of an installed cluster', { timeo
     await cluster.at('pg3').stop('kornak-pgbouncer');
     const output = await primary.run('kornakctl restore --to-name target --force');
     expect(output).toContain('reset the login of role kornak_pgbouncer');
-    expect(output).toContain('dropped roles exist again: "colleague"');
+    expect(output).toContain('"colleague" was dropped or renamed');
     expect(output).toMatch(/8 of 9 endpoints work, and a commit took/);
     expect(output).toMatch(new RegExp(`KN0594.*${cluster.at('pg3').address}:6432`));
     expect(await cluster.sql(cluster.url(cluster.at('pg1').address, 6432), 'SELECT 1')).toBe('1');

@@ -33,7 +33,7 @@ beforeAll(async () => {
 afterAll(() => bench.close());
 
 /** Restores on the replica. `target` replaces fields of the copy's answer. */
-function read(hasPrimary: boolean, target: object = {}) {
+function read(hasPrimary: boolean, target: object = {}, isUndo = false) {
   const { options } = copy;
   const host = {
     context: { scope: 'shop', name: 'b' },
@@ -45,12 +45,13 @@ function read(hasPrimary: boolean, target: object = {}) {
   return readPasswords(
     { local: host, sql } as never,
     view({ leader: hasPrimary ? leaderKey('a') : undefined, members }),
+    isUndo ? undefined : {},
     file,
   );
 }
 
-test('names each role whose access changes', async () => {
-  expect((await read(true)).notes).toEqual([
+test('an undo names each role whose access changes', async () => {
+  expect((await read(true, {}, true)).notes).toEqual([
     expect.stringContaining(`current passwords: "it's shop", "revoked".`),
     expect.stringContaining('do not exist in this data: "later".'),
     expect.stringContaining('earlier password again: "analyst".'),

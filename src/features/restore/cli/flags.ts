@@ -8,13 +8,19 @@ const ACTIONS = ['resume', 'undo', 'endInspection'] as const;
 export type Action = (typeof ACTIONS)[number];
 
 /** The action that was asked for instead of a new restore, if any. */
-export function actionOf(flags: RestoreFlags): Action | undefined {
+export function actionOf(flags: Partial<RestoreFlags>): Action | undefined {
   const action = ACTIONS.find((name) => flags[name] === true);
   if (action === undefined) return undefined;
   const allowed = [action, 'member', 'force', 'json', ...(action === 'undo' ? ['dryRun'] : [])];
-  const other = Object.keys(flags).find((name) => !allowed.includes(name));
+  const given = Object.keys(flags).filter((name) => name !== 'revive' || revivedIn(flags) !== undefined);
+  const other = given.find((name) => !allowed.includes(name));
   if (other !== undefined) throw usageError(`${optionName(action)} cannot be combined with ${optionName(other)}`);
   return action;
+}
+
+/** Without the option, the list is empty. */
+function revivedIn({ revive = [] }: Partial<RestoreFlags>): readonly string[] | undefined {
+  return revive.length > 0 ? revive : undefined;
 }
 
 function optionName(flag: string): string {
@@ -30,7 +36,7 @@ function numberOf(text: string | undefined): number | undefined {
   return text === undefined ? undefined : Number(text);
 }
 
-function typedTarget(flags: RestoreFlags): Target {
+function typedTarget(flags: Partial<RestoreFlags>): Target {
   const { toTime, toLsn, toName, toXid, latest } = flags;
   const given: readonly (readonly [Target['kind'], string | undefined])[] = [
     ['time', toTime],
@@ -47,7 +53,7 @@ function typedTarget(flags: RestoreFlags): Target {
   return { kind, value };
 }
 
-export function requestOf(flags: RestoreFlags, now: Date, localZone: string): RestoreRequest {
+export function requestOf(flags: Partial<RestoreFlags>, now: Date, localZone: string): RestoreRequest {
   const { kind, value } = typedTarget(flags);
   return checkedRequest({
     target: { kind, value: kind === 'time' ? parseTypedTime(value, now, localZone) : value },
@@ -61,6 +67,7 @@ export function requestOf(flags: RestoreFlags, now: Date, localZone: string): Re
     from_basebackup: flags.fromBasebackup && resolve(flags.fromBasebackup),
     wal_archive: flags.walArchive && resolve(flags.walArchive),
     overwrite: flags.overwrite === undefined ? undefined : true,
+    revive: revivedIn(flags),
     inspect: flags.inspect,
     port: numberOf(flags.port),
   });

@@ -14,6 +14,7 @@ import { librariesIn, memberSetting, schedulersAmong } from '../../copies/server
 import type { Instance } from '../../copies/instance.ts';
 import { readRecord } from '../records.ts';
 import type { RestoreRequest, Target } from '../request.ts';
+import { loginNotes } from '../run/passwords.ts';
 import { replacementNotes, separationNotes } from '../side-effects.ts';
 import { registrationWarning } from '../source/registration.ts';
 import type { RestorePlan } from '../status.ts';
@@ -50,7 +51,7 @@ export async function planRestore(local: Instance, request: RestoreRequest): Pro
     discarded_wal_bytes: mode === 'in_place' ? discardedBytes(found, request.target) : null,
     data_dir: local.dataDir,
     ...(request.overwrite === true && { overwrites: true }),
-    notes: await notesOf(local, found, request),
+    notes: await notesOf(local, found, request, mode),
   };
 }
 
@@ -110,10 +111,13 @@ function discardedBytes(found: Survey, target: Target): number | null {
   return Math.max(0, Number(end - (lsnFromText(value) ?? path.startOf(number))));
 }
 
-async function notesOf(local: Instance, found: Survey, request: RestoreRequest): Promise<readonly string[]> {
+async function notesOf(
+  local: Instance,
+  found: Survey,
+  request: RestoreRequest,
+  mode: RestorePlan['mode'],
+): Promise<readonly string[]> {
   const { route, hasFallback, discarded } = found;
-  const hasWalLink = (await linksIn(local.dataDir)).some(({ name }) => name === 'pg_wal');
-  const losesWalLink = request.inspect !== true && hasWalLink && (await walHomeOf(local.dataDir)) === undefined;
   return [
     ...(found.source.notes ?? []),
     ...foreignNotes(found, request),
@@ -129,8 +133,15 @@ async function notesOf(local: Instance, found: Survey, request: RestoreRequest):
     request.inspect !== true && collationNote(local, found),
     request.inspect !== true && oneCopyNote(found.view.config.value),
     ...(request.inspect === true ? [] : await sideEffectNotes(local, found)),
-    losesWalLink && 'The separate WAL directory cannot be renamed, so the restored data will have pg_wal inside it.',
+    await walLinkNote(local, request),
+    ...(mode === 'in_place' && !found.isSeparate ? await loginNotes(local, found.view, request) : []),
   ].filter((note) => typeof note === 'string');
+}
+
+async function walLinkNote({ dataDir }: Instance, { inspect }: RestoreRequest): Promise<string | false> {
+  const hasLink = (await linksIn(dataDir)).some(({ name }) => name === 'pg_wal');
+  const losesLink = inspect !== true && hasLink && (await walHomeOf(dataDir)) === undefined;
+  return losesLink && 'The separate WAL directory cannot be renamed, so the restored data will have pg_wal inside it.';
 }
 
 function foreignNotes({ foreign, catalog, timeline, primary }: Survey, request: RestoreRequest): readonly string[] {

@@ -42,14 +42,16 @@ export interface IncomingCopy {
 
 /** Does nothing for the data of another cluster, whose applications have that cluster's passwords. */
 async function recordPasswords(server: CopyServer, { state, update }: Preparation): Promise<void> {
-  const { undone, passwords: earlier } = state();
+  const { request, undone, passwords: earlier } = state();
   // The restore that is being undone may have brought back old passwords.
   if (undone !== undefined && undone.kept_passwords === undefined) return;
   const view = await readView(server.local);
   const { systemId } = (await server.control()).control;
   if (undone === undefined && systemId !== view.initialize.value && !isOfUpgradedCluster(view, systemId)) return;
-  const passwords = await readPasswords(server, view);
-  if (passwords.kept !== undefined || earlier === undefined) await update({ passwords });
+  const passwords = await readPasswords(server, view, request);
+  // A resumed restore may have stopped the primary that it asked before.
+  const isWorse = (['kept', 'statements'] as const).some((part) => earlier?.[part] && !passwords[part]);
+  if (!isWorse) await update({ passwords });
 }
 
 export function incomingCopy(local: Instance, { label, request }: CopyState): IncomingCopy {

@@ -1,12 +1,10 @@
-// What a restore in place does to roles. The users of the cluster file keep their passwords, because applications and setup's
-// files do not go back in time. The other differences are reported.
-import { z } from 'zod';
+// What a restore in place does to roles. Applications, setup's files and leaked passwords do not go back in time, so the restored
+// data gets the primary's logins. Without a primary, and for an undo, only the users of the cluster file keep their passwords.
 import { readEndpoints } from '../../../client/connect/endpoints.ts';
 import { PROBE_NAME } from '../../../config/features/probe.ts';
-import { namesText } from '../../../core/basics/first-few.ts';
+import { firstFew, namesText } from '../../../core/basics/first-few.ts';
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
-import { literal } from '../../../core/model/sql-quote.ts';
 import type { CopyServer } from '../../copies/copy-server.ts';
 import type { Instance } from '../../copies/instance.ts';
 import type { LocalMember } from '../../feature.ts';
@@ -14,40 +12,79 @@ import { AUTH_USER } from '../../routing/pgbouncer/auth-sql.ts';
 import { UNOBSERVED } from '../copy/roles.ts';
 import { remotePrimary } from '../primary-sql.ts';
 import type { Passwords } from '../records.ts';
+import type { RestoreRequest } from '../request.ts';
+import { canLogIn, type Role, ROLE_STATE, roleStateOf } from './role-state.ts';
+import { setPassword, type Sides, updateRole, withholdAccess } from './withheld-access.ts';
 
 const SQL_MS = 10_000;
+const PLAN_MS = 5_000;
 const NAMES_MAX = 50;
 const CHECK_LOGINS = 'Dropped logins may be back; check "kornakctl user list".';
 const FROM_REPLICA = `Warning: the roles were compared with those of a replica, which may lag. ${CHECK_LOGINS}`;
 
 type Row = Readonly<Record<string, unknown>>;
 
-const ROLE = z.object({ name: z.string(), verifier: z.string().nullable(), canLogIn: z.boolean() });
-type Role = z.output<typeof ROLE>;
-
-const ROLES = `SELECT json_agg(json_build_object('name', rolname, 'verifier', rolpassword, 'canLogIn', rolcanlogin)
-  ORDER BY rolname)::text AS roles, pg_last_wal_replay_lsn()::text AS lsn, pg_is_in_recovery() AS replica
-  FROM pg_authid WHERE rolname !~ '^pg_'`;
 /** A replica that has not reached the target may have older passwords than the restored data. */
-const ROLES_AFTER = `${ROLES} HAVING NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= $1::pg_lsn`;
+const STATE_AFTER = `${ROLE_STATE} WHERE NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= $1::pg_lsn`;
+const LOGINS = `SELECT ARRAY(SELECT rolname::text FROM pg_roles WHERE rolcanlogin ORDER BY 1) AS names WHERE NOT pg_is_in_recovery()`;
 
-/** Compares the cluster with a copy that is held at its target. A cluster that cannot be asked does not prevent its restore. */
-export async function readPasswords(copy: CopyServer, view: ClusterView, endpointsFile?: string): Promise<Passwords> {
+/** Other steps of the restore set these. */
+function ownRoles({ member }: Instance): readonly string[] {
+  const { superuser, replication, rewind } = member.config().postgresql;
+  return [superuser.username, replication.username, rewind?.username ?? [], AUTH_USER, PROBE_NAME].flat();
+}
+
+/** For the plan. The roles of the target are not known before the copy has reached it. */
+export async function loginNotes(
+  local: Instance,
+  view: ClusterView,
+  { revive = [] }: RestoreRequest,
+): Promise<readonly string[]> {
+  const primary = remotePrimary(local, view) ?? local.member;
+  const [row] = await primary.sql({ timeoutMs: PLAN_MS }, (query) => query(LOGINS)).catch(() => []);
+  if (!Array.isArray(row?.['names']))
+    return ['The primary cannot be asked who has access now, so dropped logins and earlier passwords may work again.'];
+  const own = ownRoles(local);
+  const logins = row['names'].map(String).filter((name) => !own.includes(name) && !revive.includes(name));
+  return [
+    ...note('These logins keep their current passwords, and get no lost role or database back', logins),
+    'A login that was dropped or disabled since the target stays out. The users of the cluster file get their access of the target.',
+    ...(revive.length === 0
+      ? ['To give another role its login, password and access of the target, add --revive ROLE.']
+      : note('These roles get their login, password and access of the target', revive)),
+  ];
+}
+
+/**
+ * Compares the cluster with a copy that is held at its target. A cluster that cannot be asked does not prevent its restore.
+ * `request` is undefined for an undo, where a role that the primary lacks may just be younger than the restored data.
+ */
+export async function readPasswords(
+  copy: CopyServer,
+  view: ClusterView,
+  request: Pick<RestoreRequest, 'revive'> | undefined,
+  endpointsFile?: string,
+): Promise<Passwords> {
   const { local } = copy;
-  const { superuser, replication, rewind } = local.member.config().postgresql;
-  // Other steps of the restore set these.
-  const own = new Set([superuser.username, replication.username, rewind?.username, AUTH_USER, PROBE_NAME]);
-  const rolesIn = (json: unknown): readonly Role[] =>
-    ROLE.array()
-      .parse(JSON.parse(String(json)))
-      .filter(({ name }) => !own.has(name));
+  const { revive = [] } = request ?? {};
   try {
     const { users = [] } = (await readEndpoints(local.context.scope, endpointsFile)) ?? {};
-    const restored = await copy.sql(ROLES);
-    const current = await currentRoles(local, view, restored['lsn']);
-    const managed = new Set(users.map(({ name }) => name));
-    const passwords = compareRoles(rolesIn(current['roles']), rolesIn(restored['roles']), managed);
-    return current['replica'] === true ? { ...passwords, notes: [...passwords.notes, FROM_REPLICA] } : passwords;
+    const target = await copy.sql(ROLE_STATE);
+    const live = await currentRoles(local, view, target['lsn']);
+    const sides = {
+      restored: roleStateOf(target),
+      current: roleStateOf(live),
+      revived: new Set([...ownRoles(local), ...revive]),
+      managed: new Set(users.map(({ name }) => name)),
+    };
+    const unknown = revive.filter((name) => !sides.restored.roles.some((role) => role.name === name));
+    const passwords = live['replica'] === true || request === undefined ? keepFileUsers(sides) : keepAll(sides);
+    const notes = [
+      ...passwords.notes,
+      ...note('Warning: these roles did not exist at the target, so --revive has no effect on them', unknown),
+      ...(live['replica'] === true ? [FROM_REPLICA] : []),
+    ];
+    return { ...passwords, notes };
   } catch (error) {
     local.signal.throwIfAborted();
     return {
@@ -60,7 +97,7 @@ export async function readPasswords(copy: CopyServer, view: ClusterView, endpoin
 async function currentRoles(local: Instance, view: ClusterView, targetLsn: unknown): Promise<Row> {
   const { context, member, signal } = local;
   const ask = async (server: Pick<LocalMember, 'sql'>): Promise<Row> => {
-    const [row] = await server.sql({ timeoutMs: SQL_MS, signal }, (query) => query(ROLES_AFTER, [targetLsn]));
+    const [row] = await server.sql({ timeoutMs: SQL_MS, signal }, (query) => query(STATE_AFTER, [targetLsn]));
     if (row === undefined) throw new Error('no server that is ahead of the target answered');
     return row;
   };
@@ -72,48 +109,108 @@ async function currentRoles(local: Instance, view: ClusterView, targetLsn: unkno
   });
 }
 
-function compareRoles(current: readonly Role[], restored: readonly Role[], managed: ReadonlySet<string>): Passwords {
-  const now = new Map(current.map((role) => [role.name, role]));
-  const existing = new Set(restored.map(({ name }) => name));
-  const users = current.filter(({ name }) => managed.has(name));
+/** The names of the restored roles that pass the test, which also gets the current role of that name. */
+function restoredWhere({ restored, current, revived }: Sides, test: (role: Role, now?: Role) => boolean): string[] {
+  const now = new Map(current.roles.map((role) => [role.name, role]));
+  return restored.roles
+    .filter((role) => !revived.has(role.name) && !role.name.startsWith('pg_') && test(role, now.get(role.name)))
+    .map(({ name }) => name);
+}
+
+function fileUsers({ restored, current, revived, managed }: Sides): Required<Pick<Passwords, 'kept' | 'notes'>> {
+  const existing = new Set(restored.roles.map(({ name }) => name));
+  const users = current.roles.filter(({ name }) => managed.has(name) && !revived.has(name));
   const kept = users.filter(({ name }) => existing.has(name));
-  const missing = users.filter(({ name }) => !existing.has(name));
-  const reverted = restored.filter(
-    ({ name, verifier }) => !managed.has(name) && now.has(name) && now.get(name)?.verifier !== verifier,
-  );
-  const returned = restored.filter(({ name }) => !now.has(name));
-  const unlocked = restored.filter(({ name, canLogIn }) => canLogIn && now.get(name)?.canLogIn === false);
   return {
     kept: kept.map(({ name, verifier }) => ({ name, verifier })),
     notes: [
-      ...note('These users of the cluster file keep their current passwords', kept),
+      ...note(
+        'These users of the cluster file keep their current passwords',
+        kept.map(({ name }) => name),
+      ),
       ...note(
         'Warning: these users of the cluster file do not exist in this data',
-        missing,
+        users.flatMap(({ name }) => (existing.has(name) ? [] : name)),
         'Run "kornakctl setup apply cluster.yml".',
       ),
-      ...note(
-        'Warning: these roles have an earlier password again',
-        reverted,
-        'Set each with "kornakctl user password".',
-      ),
-      ...note('Warning: these dropped roles exist again', returned, 'Drop those that must have no access.'),
-      ...note('Warning: these disabled roles can log in again', unlocked, 'Disable each with ALTER ROLE NAME NOLOGIN.'),
     ],
   };
 }
 
-function note(text: string, roles: readonly Role[], advice = ''): readonly string[] {
-  if (roles.length === 0) return [];
-  const names = roles.map(({ name }) => JSON.stringify(name));
-  return [`${text}: ${namesText(names, NAMES_MAX)}. ${advice}`.trimEnd()];
+function keepAll(sides: Sides): Passwords {
+  const { restored, current, managed } = sides;
+  const { kept, notes } = fileUsers(sides);
+  const { statements, withheld } = withholdAccess(sides);
+  const changed = restoredWhere(
+    sides,
+    (role, now) => canLogIn(role) && !managed.has(role.name) && now !== undefined && now.verifier !== role.verifier,
+  );
+  const gone = restored.databases.filter(
+    ({ oid, name }) => !current.databases.some((each) => each.oid === oid || each.name === name),
+  );
+  const lines = withheld.map(({ role, what, undo }) => `  ${JSON.stringify(role)} ${what}: ${undo};`);
+  return {
+    kept,
+    statements,
+    notes: [
+      ...notes,
+      ...note('These users keep the passwords that they got after the target', changed),
+      ...note(
+        'Warning: these dropped users of the cluster file can log in again, with their passwords of the target',
+        restoredWhere(sides, (role, now) => canLogIn(role) && managed.has(role.name) && now === undefined),
+        'Drop those that must have no access.',
+      ),
+      ...note(
+        'These dropped databases are back, with CONNECT as at the target',
+        gone.map(({ name }) => name),
+      ),
+      ...(lines.length === 0
+        ? []
+        : [
+            'Warning: this access was taken away after the target, and is not restored. Each statement gives it back:',
+            ...firstFew(lines, NAMES_MAX),
+          ]),
+    ],
+  };
 }
 
-/** For the promoted copy. Unlike ALTER ROLE, an update cannot be refused by an extension that checks passwords. */
+function keepFileUsers(sides: Sides): Passwords {
+  const { kept, notes } = fileUsers(sides);
+  return {
+    kept,
+    notes: [
+      ...notes,
+      ...note(
+        'Warning: these roles have an earlier password again',
+        restoredWhere(sides, (role, now) => !sides.managed.has(role.name) && (now ?? role).verifier !== role.verifier),
+        'Set each with "kornakctl user password".',
+      ),
+      ...note(
+        'Warning: these dropped roles exist again',
+        restoredWhere(sides, (_, now) => now === undefined),
+        'Drop those that must have no access.',
+      ),
+      ...note(
+        'Warning: these disabled roles can log in again',
+        restoredWhere(sides, (role, now) => canLogIn(role) && !canLogIn(now ?? role)),
+        'Disable each with ALTER ROLE NAME NOLOGIN.',
+      ),
+    ],
+  };
+}
+
+function note(text: string, names: readonly string[], advice = ''): readonly string[] {
+  if (names.length === 0) return [];
+  const quoted = names.map((name) => JSON.stringify(name));
+  return [`${text}: ${namesText(quoted, NAMES_MAX)}. ${advice}`.trimEnd()];
+}
+
+/** For the promoted copy. The stored statements share one transaction, so that thousands of them need only one commit. */
 export function passwordStatements(passwords: Passwords | undefined): readonly string[] {
-  const updates = (passwords?.kept ?? []).map(
-    ({ name, verifier }) =>
-      `UPDATE pg_authid SET rolpassword = ${verifier === null ? 'NULL' : literal(verifier)} WHERE rolname = ${literal(name)}`,
-  );
-  return updates.length === 0 ? [] : [...UNOBSERVED, ...updates];
+  const { kept = [], statements = [] } = passwords ?? {};
+  const changes = [
+    ...kept.map(({ name, verifier }) => updateRole(name, [setPassword(verifier)])),
+    ...(statements.length === 0 ? [] : [statements.join(';\n')]),
+  ];
+  return changes.length === 0 ? [] : [...UNOBSERVED, ...changes];
 }
