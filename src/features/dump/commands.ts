@@ -55,6 +55,7 @@ const restore = subcommand('restore [cluster]', {
       default: [],
       defaultText: 'none',
     },
+    '--keep-large-objects': "with --mask: keep the original's large objects, which are otherwise removed",
     '--no-mask': { help: 'with --replace: let a masked copy get unmasked data', parse: addMask },
     '--force': 'with --replace: do not prompt',
     '--roles': "first create the dump's missing roles; those that were dropped from this cluster cannot log in",

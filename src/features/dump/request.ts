@@ -22,6 +22,8 @@ const RESTORE_FIELDS = z.strictObject({
   replace: z.boolean().optional(),
   /** SQL that runs in the copy before it admits anyone. `file` is its name in messages. */
   mask: z.strictObject({ file: TEXT, sql: z.string() }).optional(),
+  /** With `mask`: the copy keeps the original's large objects. */
+  keep_large_objects: z.boolean().optional(),
   /** With `replace`: a masked copy may get unmasked data. */
   no_mask: z.boolean().optional(),
   roles: z.boolean().optional(),
@@ -84,8 +86,9 @@ function replaceProblem(request: DumpRestoreRequest): string | undefined {
   return as === database ? '--replace cannot replace the original; give the copy another name with --as' : undefined;
 }
 
-function maskProblem({ mask, no_mask: isUnmasked, table, as }: DumpRestoreRequest): string | undefined {
-  if (mask === undefined) return undefined;
+function maskProblem(request: DumpRestoreRequest): string | undefined {
+  const { mask, no_mask: isUnmasked, table, as } = request;
+  if (mask === undefined) return request.keep_large_objects === true ? '--keep-large-objects needs --mask' : undefined;
   if (isUnmasked === true) return 'give either --mask or --no-mask';
   return as === undefined || table !== undefined ? '--mask needs --as, and does not apply to --table' : undefined;
 }

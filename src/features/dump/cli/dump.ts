@@ -133,6 +133,7 @@ function requestOf(flags: RestoreFlags): DumpRestoreRequest {
     revive: revive.length > 0 ? [...revive] : undefined,
     exclude_objects: [...flags.excludeObject],
     allow_administered: flags.allowAdministered,
+    keep_large_objects: flags.keepLargeObjects,
   };
 }
 

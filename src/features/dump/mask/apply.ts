@@ -10,6 +10,8 @@ import { asSuperuser, isStatementFailure, type SqlWork } from '../../import/targ
 import type { Job } from '../as-dumped.ts';
 import type { Loaded } from '../load.ts';
 import { SESSION } from '../replace-role.ts';
+import { disconnectCopy } from './disconnect.ts';
+import { withoutLargeObjects } from './large-objects.ts';
 import { unsealCopy } from './seal.ts';
 import { type Mask, statementsOf } from './statements.ts';
 
@@ -19,6 +21,17 @@ export interface MaskOwner {
   /** Opens a session in the copy with that role's rights, in which triggers and foreign keys work. */
   readonly session: (work: SqlWork<void>) => Promise<void>;
 }
+
+/** Of the usual errors whose text is withheld. */
+const MEANINGS: Readonly<Record<string, string>> = {
+  '23502': 'a column must not be null',
+  '23503': 'a foreign key is violated',
+  '23505': 'a value is not unique',
+  '23514': 'a check constraint is violated',
+  '42501': 'a privilege is missing, or row security would hide rows',
+  '42703': 'a column does not exist',
+  '42P01': 'a table does not exist',
+};
 
 const AUTOVACUUM_MS = 60_000;
 const AUTOVACUUM_POLL_MS = 100;
@@ -33,7 +46,11 @@ const END_AUTOVACUUM = `select pg_terminate_backend(pid) from pg_stat_activity
 /** Returns `loaded` with all materialized views that must be filled now. The caller analyzes the tables. */
 export async function maskCopy<T extends Loaded>(job: Job, mask: Mask, owner: MaskOwner, loaded: T): Promise<T> {
   const { target, scratch } = job;
-  await owner.session((query) => runMask(query, mask, job.dump.settings.searchPath));
+  const lacking = await asSuperuser(target, (query) => disconnectCopy(query, scratch), scratch);
+  const run = (): Promise<void> => owner.session((query) => runMask(query, mask, job.dump.settings.searchPath));
+  const removed = await (job.request.keep_large_objects === true
+    ? run().then(() => [])
+    : withoutLargeObjects(job, run));
   const forget = async (query: Query): Promise<readonly string[]> => {
     await query(`${SESSION}; SET search_path = pg_catalog`);
     const views = (await query(VIEWS, [loaded.views])).map(({ name }) => String(name));
@@ -43,7 +60,7 @@ export async function maskCopy<T extends Loaded>(job: Job, mask: Mask, owner: Ma
   };
   const views = await asSuperuser(target, forget, scratch);
   await unsealCopy(target, scratch, owner.name);
-  return { ...loaded, views, notes: [...loaded.notes, `the copy is masked with ${mask.file}`] };
+  return { ...loaded, views, notes: [...loaded.notes, ...lacking, ...removed, `the copy is masked with ${mask.file}`] };
 }
 
 /** Our sessions have row_security off, so a policy fails a statement instead of hiding rows from it. */
@@ -59,11 +76,11 @@ async function runMask(query: Query, mask: Mask, searchPath: readonly string[]):
     });
 }
 
-/** The dashboard's viewers can read the result, and only an error about syntax, names or rights quotes no value of a row. */
-function withoutValues({ code = '', message, hint }: SqlFailure): string {
-  if (!code.startsWith('42'))
-    return `SQLSTATE ${code}; its message may quote a value, so it is only in PostgreSQL's log`;
-  return hint === undefined ? message : `${message} (${hint})`;
+/** The dashboard's viewers can read the result. Even a syntax error can quote a row's value, as that of to_tsquery(name) does. */
+function withoutValues({ code = '', message, hint, isInText }: SqlFailure): string {
+  if (isInText) return hint === undefined ? message : `${message} (${hint})`;
+  const meaning = MEANINGS[code] === undefined ? '' : ` (${MEANINGS[code]})`;
+  return `SQLSTATE ${code}${meaning}; its message may quote a value, so it is only in PostgreSQL's log`;
 }
 
 /** Autovacuum samples the tables during the load. ANALYZE would keep that sample for a table that is empty now. */

@@ -18,6 +18,8 @@ export class SqlFailure extends Error {
   readonly hint: string | undefined;
   /** Undefined if the connection had ended before. */
   readonly backend: FailedBackend | undefined;
+  /** Whether the server objects to a place in the statement's own text, and not to something that it met while running it. */
+  isInText = false;
 
   constructor(message: string, code: string | undefined, hint?: string, backend?: FailedBackend) {
     super(message);

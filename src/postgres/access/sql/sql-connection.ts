@@ -360,7 +360,11 @@ export function isConnectionLost(error: unknown): boolean {
 
 function failureFrom(error: unknown, backend: FailedBackend | undefined): SqlFailure {
   const hint = error instanceof Error && 'hint' in error && typeof error.hint === 'string' ? error.hint : undefined;
-  return new SqlFailure(reasonOf(error), codeOf(error), hint, backend);
+  // A cast to regtype parses a value, and reports a position in that. Such an error also has a context.
+  const { position, where } = error instanceof Error ? (error as { position?: string; where?: string }) : {};
+  const failure = new SqlFailure(reasonOf(error), codeOf(error), hint, backend);
+  failure.isInText = position !== undefined && where === undefined;
+  return failure;
 }
 
 /** Whether only the statement failed, so that the connection is still usable. */
