@@ -41,6 +41,12 @@ export const IMPORT_ERRORS = {
     message: 'row security policies name roles that this cluster lacks: {roles}',
     hint: 'add each as a user, or run CREATE ROLE NAME NOLOGIN and grant it to the users that its policies are for',
   }),
+  rowSecurityLifted: defineError({
+    code: 'KN0398',
+    message:
+      'row security limits these through their owners, and would not limit the new owner in the same way: {objects}',
+    hint: 'at the source, give each view security_invoker = true (PostgreSQL 15 and later), or give its tables FORCE ROW LEVEL SECURITY and policies that name no owner; or use --exclude-object; if their users may reach all rows, add --lift-row-security',
+  }),
   notEmpty: defineError({
     code: 'KN0358',
     message: 'database "{database}" is not empty: it has {objects}',

@@ -38,9 +38,10 @@ import { committing } from './commit.ts';
 import { fillViews, JOBS, type Restored } from './load.ts';
 import { maskCopy, type MaskOwner } from './mask/apply.ts';
 import { sealCopy } from './mask/seal.ts';
-import { closeReplaced, dropReplaced, isReplacing, keepRights, markStatements, unmaskedNotes } from './refresh.ts';
-import { replaceInPolicies } from './replace-role.ts';
+import { closeReplaced, dropReplaced, isReplacing, markStatements, unmaskedNotes } from './refresh.ts';
 import { unquoted, usageError } from './request.ts';
+import { adaptRights, settleGrants } from './rights/apply.ts';
+import { type DumpedRights, dumpedRights, RIGHTS_LINES, rightsText } from './rights/dumped.ts';
 import { NAME } from './roles.ts';
 import { scriptFilter } from './scheduler.ts';
 import { awk, runScript, textOf } from './script.ts';
@@ -68,7 +69,8 @@ const WITHOUT_OWNERS = String.raw`
 
 const FINDINGS = `select ${LOCALE_OPTIONS} as locale, array(select oid::regclass::text from pg_class where relrowsecurity) as secured,
     array(select p.oid::regproc::text from pg_proc p
-      where prosecdef and pronamespace <> 'pg_catalog'::regnamespace and ${extensionOf('p')} is null) as definers
+      where prosecdef and has_function_privilege('public', p.oid, 'execute') and prorettype <> 'trigger'::regtype
+        and pronamespace <> 'pg_catalog'::regnamespace and ${extensionOf('p')} is null) as definers
   from pg_database d where datname = current_database()`;
 
 export async function restoreOwned(job: Job, user: string): Promise<Restored> {
@@ -83,7 +85,7 @@ export async function restoreOwned(job: Job, user: string): Promise<Restored> {
   const report = (phase: string): void =>
     task.progress({ phase, ...(warnings.length > 0 && { detail: WARNING_PREFIX + warnings.join('; ') }) });
   report('checking the dump');
-  const { extensions, omitted } = await scan(job);
+  const { extensions, omitted, rights } = await scan(job);
   const staging = { ...stagingFor(destination, scratch), replaces };
   try {
     await createStaging(target, destination, scratch, extensions);
@@ -94,10 +96,10 @@ export async function restoreOwned(job: Job, user: string): Promise<Restored> {
     const leftOut = ifAny([...omitted, ...loaded.omitted], (names) => `left out ${names}`);
     report('analyzing');
     await completeLoad(target, loader, JOBS);
-    await asSuperuser(target, (query) => adaptPolicies(query, job, destination), scratch);
+    const narrowing = await adaptRights(job, loader, destination, rights);
     report('filling materialized views');
     const filled = await asOwner(target, loader, (here) => fillViews(here, job.dump, loaded));
-    const kept = replaces ? await keepRights(target, loader) : [];
+    const kept = await settleGrants(target, loader, narrowing, replaces);
     const [rows, notes] = await asSuperuser(
       target,
       async (query) => [await countRows(query), await notesOn(query, file.stored?.dumped.options)] as const,
@@ -167,23 +169,6 @@ async function tidy({ target }: Job, staging: Staging): Promise<readonly string[
   }
 }
 
-/** Policies for the original's owners and groups apply to those of the copy instead. */
-async function adaptPolicies(query: Query, { source, access }: Job, destination: Destination): Promise<void> {
-  if (source.stored === undefined) return;
-  const { database, owner, catalog } = destination;
-  const original = source.stored.dumped;
-  const heirs = new Map([
-    ...[original.owner, groupName(original.name, 'owner'), ...access.formerOwners].map(
-      (name) => [name, owner] as const,
-    ),
-    ...(['read-write', 'read-only'] as const).map(
-      (level) => [groupName(original.name, level), groupName(database, level)] as const,
-    ),
-  ]);
-  for (const [from, to] of heirs)
-    if (roleNamed(catalog, from) !== undefined) await replaceInPolicies(query, { database, from, to });
-}
-
 /** Throws Refusal unless the user can become an owner without gaining rights in other databases. Returns warnings about a shared account. */
 function checkUser(name: string, { database, owner, catalog }: Destination): readonly string[] {
   const user = roleNamed(catalog, name);
@@ -225,13 +210,13 @@ function coOwnerAccess({ database, owner, catalog: before }: Destination, catalo
   );
 }
 
-/** Finds the extensions, which the superuser creates beforehand. The data of COPY cannot name one. */
+/** Finds the extensions, which the superuser creates beforehand, and the rights. The data of COPY cannot name either. */
 async function scan({
   target,
   source: file,
   dump,
-}: Job): Promise<{ extensions: readonly Extension[]; omitted: readonly string[] }> {
-  const program = String.raw`/^COPY .* FROM stdin;\r?$/, /^\\\.\r?$/ { next } /^SET client_encoding |^CREATE EXTENSION |${OMITTED}/`;
+}: Job): Promise<{ extensions: readonly Extension[]; omitted: readonly string[]; rights: DumpedRights }> {
+  const program = String.raw`/^COPY .* FROM stdin;\r?$/, /^\\\.\r?$/ { next } ${RIGHTS_LINES} /^SET client_encoding |^CREATE EXTENSION |${OMITTED}/`;
   const text =
     file.format === 'plain'
       ? await readScript(target, textOf(file), awk(program))
@@ -242,6 +227,7 @@ async function scan({
   }));
   const objects = [...text.matchAll(new RegExp(OMITTED, 'gm'))];
   return {
+    rights: dumpedRights(file.format === 'plain' ? text : rightsText(dump.entries)),
     extensions: all.filter(({ name }) => !OMITTED_EXTENSION.test(name)),
     omitted: [
       ...all.flatMap(({ name }) => (OMITTED_EXTENSION.test(name) ? `EXTENSION ${name}` : [])),
@@ -275,10 +261,6 @@ async function notesOn(query: Query, originalLocale: object | undefined): Promis
       ? []
       : [`the database has ${localeText(locale)}; if the original had another locale, text sorts differently`]),
     ...ifAny(secured, (names) => `unless they are forced, the row security policies of ${names} do not bind the owner`),
-    ...ifAny(
-      definers,
-      (names) =>
-        `the dump's grants were left out, so every user of the database can run these SECURITY DEFINER functions: ${names}`,
-    ),
+    ...ifAny(definers, (names) => `every user of the database can run these SECURITY DEFINER functions: ${names}`),
   ];
 }

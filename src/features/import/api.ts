@@ -17,6 +17,7 @@ export const IMPORT_REQUEST = z.strictObject({
   exclude_extensions: z.array(TEXT).optional(),
   exclude_objects: z.array(TEXT).optional(),
   keep_grants: z.boolean().optional(),
+  lift_row_security: z.boolean().optional(),
   allow_administered: z.boolean().optional(),
 });
 export type ImportRequest = Shape<typeof IMPORT_REQUEST>;

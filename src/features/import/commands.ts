@@ -20,6 +20,7 @@ export const importCommand = command('import [cluster]', {
     '--jobs <number>': 'tables to copy at once (default: 4)',
     '--locale <name>': "use UTF-8 and this locale instead of the source's encoding and sort order",
     '--keep-grants': "keep the source's grants to roles that exist in this cluster",
+    '--lift-row-security': 'import views and functions although row security limits them only through their owners',
     '--allow-administered': 'also give rights to roles that another user administers',
     '--exclude-object <name>': repeated('leave out this object, such as "table public.logs"'),
     '--exclude-schema <name>': repeated('leave out this schema'),

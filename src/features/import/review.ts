@@ -131,6 +131,13 @@ function generalNotes({ request, survey, destination, adaptations }: Findings, l
       request.keep_grants === true ? [] : survey.privateRoutines,
       (names) => `Only the owner can run these SECURITY DEFINER functions until you grant them: ${names}.`,
     ),
+    ...(survey.closesRoutines
+      ? ['As at the source, PUBLIC cannot run the functions that the owner creates later.']
+      : []),
+    ...ifAny(
+      request.lift_row_security === true ? adaptations.lifted : [],
+      (names) => `Row security no longer limits these through their owners: ${names}.`,
+    ),
     ...ifAny(survey.unlogged, (names) => `These tables are unlogged, so a failover empties them: ${names}.`),
     ...adaptations.notes,
     'During the copy, ALTER TABLE and TRUNCATE wait at the source, as they do for pg_dump. Run no migrations.',
@@ -200,8 +207,11 @@ function copyProblems({ request, survey, destination: { version, catalog, groups
   ];
 }
 
-function objectProblems({ survey, dependents }: Findings): readonly Problem[] {
+function objectProblems({ request, survey, adaptations, dependents }: Findings): readonly Problem[] {
   return [
+    ...ifAny(request.lift_row_security === true ? [] : adaptations.lifted, (objects) =>
+      IMPORT_ERRORS.rowSecurityLifted({ objects }),
+    ),
     ...ifAny(survey.exclusions.unknown, (names) => IMPORT_ERRORS.notExcludable({ names })),
     ...(dependents.length === 0 ? [] : [IMPORT_ERRORS.objectsFail({ objects: obstaclesText(dependents) })]),
   ];

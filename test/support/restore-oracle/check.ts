@@ -40,6 +40,8 @@ const ADDED_PATH = /^ +SET search_path TO .*\n/m;
 const UPDATES = `select format('update only %s set %2$I = %2$I where id <> 1', c.oid::regclass, attname) as text
   from pg_class c join pg_attribute on attrelid = c.oid and attnum = 2 where c.oid >= 16384 and relkind = 'r'
     and exists (select from pg_attribute where attrelid = c.oid and attname = 'id')`;
+/** An import's groups do not get what bypasses row security, which test/integration/rights checks. */
+const MAY_BYPASS = `exists (select from pg_class where relrowsecurity) and (relkind in ('v', 'm') or oid in (select inhrelid from pg_inherits))`;
 const TABLES = `select oid::regclass::text as name from pg_class where oid >= 16384 and relkind in ('r', 'm')`;
 
 /** The table comes last, because it changes the original. */
@@ -250,7 +252,8 @@ async function wrongRights({ lab }: Trial, database: string, owner: string): Pro
     query(
       `select oid::regclass::text as name from pg_class where oid >= 16384 and relkind in ('r', 'p', 'v', 'm')
         and (relowner <> $1::regrole or has_table_privilege('${OWNER}', oid, 'select') or has_table_privilege('${database}_ro', oid, 'insert')
-          or not has_table_privilege('${database}_ro', oid, 'select') or not has_table_privilege('${database}_rw', oid, 'insert'))
+          or not (${MAY_BYPASS})
+            and not (has_table_privilege('${database}_ro', oid, 'select') and has_table_privilege('${database}_rw', oid, 'insert')))
       union all select pg_describe_object(classid, objid, 0) from pg_shdepend join pg_database d on d.oid = dbid
         where datname = current_database() and deptype = 'o' and refobjid <> $1::regrole`,
       [owner],

@@ -31,6 +31,15 @@ const STATISTICS_SQL = `SELECT format('%s; ALTER STATISTICS %2$s OWNER TO %3$s; 
     obj_description(s.oid, 'pg_statistic_ext')) AS create, 'DROP STATISTICS ' || name AS drop
   FROM pg_statistic_ext s, format('%s.%I', stxnamespace::regnamespace, stxname) name WHERE stxrelid = ANY ($1)`;
 
+/** The superuser creates the table, and its default privileges would add to the dump's grants. They are off inside the transaction. */
+const DEFAULT_PRIVILEGES = `SELECT format('%s REVOKE %s FROM %s;', prefix, privilege, role) AS revoke,
+    format('%s GRANT %s TO %s %s;', prefix, privilege, role, CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) AS grant
+  FROM pg_default_acl, aclexplode(defaclacl),
+    concat('ALTER DEFAULT PRIVILEGES', ' IN SCHEMA ' || nullif(defaclnamespace, 0)::regnamespace) prefix,
+    concat(privilege_type, ' ON ', CASE defaclobjtype WHEN 'r' THEN 'TABLES' ELSE 'SEQUENCES' END) privilege,
+    coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC') role
+  WHERE pg_get_userbyid(defaclrole) = session_user AND defaclobjtype IN ('r', 'S') AND grantee <> defaclrole`;
+
 /** The entries of the scratch database, or of the tables that `options` selects. */
 export async function scratchDefinitions(job: Job, options: readonly string[]): Promise<Entries> {
   const { target, tools, scratch } = job;
@@ -76,14 +85,14 @@ export async function copyTable(
   const selection = ['--no-publications', '--strict-names', ...encoding, ...tables];
   const statistics = await takeStatistics(job, parts);
   const comparisons = hiddenComparisons(chosen.own).length === 0 ? [] : await takeComparisons(job, selection);
+  const defaults = await tools.sql(database, (query) => query(DEFAULT_PRIVILEGES));
+  const changing = (column: string): readonly string[] =>
+    defaults.map((row) => withoutEventTriggers(String(row[column])));
   const writers = [
-    await printing(
-      job,
-      'before-table',
-      functions.map((each) => `${fixStatement(each)};`),
-    ),
+    await printing(job, 'before-table', [...functions.map((each) => `${fixStatement(each)};`), ...changing('revoke')]),
     shellCommand(...tools.command('pg_dump', scratch, ...selection)),
     await printing(job, 'after-table', [
+      ...changing('grant'),
       ...buildScript(indexes),
       ...statistics.statements,
       ...comparisons,

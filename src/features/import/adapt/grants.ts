@@ -5,7 +5,7 @@ import { selectRows } from '../../query.ts';
 import { ifAny } from '../lists.ts';
 import { PROVIDER_ROLE } from '../source/providers.ts';
 import { SCHEMAS } from '../source/signature.ts';
-import { extensionOf, type Survey } from '../source/survey.ts';
+import { extensionOf, IS_HIDDEN, type Survey } from '../source/survey.ts';
 
 export interface Grants {
   /** The roles that keep theirs. */
@@ -53,6 +53,11 @@ const STATEMENTS = `with ${ACLS}
     from grants where rolname = any($2::name[]) or grantee = 0 and (object, privilege_type) <> ('SCHEMA public', 'CREATE')
     group by prefix, object, columns, rolname, is_grantable`;
 
+/** PUBLIC loses these functions, so the roles that may use their schemas get them. */
+const HIDDEN_ROUTINES = `select format('GRANT EXECUTE ON ROUTINE %s TO %I', p.oid::regprocedure, rolname) as text
+  from pg_proc p join pg_namespace n on n.oid = pronamespace, aclexplode(nspacl) join pg_roles r on r.oid = grantee
+  where n.oid in ${SCHEMAS} and ${IS_HIDDEN} and ${extensionOf('p')} is null and privilege_type = 'USAGE' and rolname = any($2::name[])`;
+
 export async function readGrants(
   source: Query,
   { signature, user }: Survey,
@@ -64,7 +69,10 @@ export async function readGrants(
   );
   const roles = isWanted ? grantees.filter((name) => ownRoles.includes(name)) : [];
   const lost = grantees.filter((name) => !roles.includes(name) && name !== user && !PROVIDER_ROLE.test(name));
-  const statements = isWanted ? await grantStatements(source, roles, signature.omittedSchemas) : [];
+  const hidden = await selectRows<{ text: string }>(source, HIDDEN_ROUTINES, [signature.omittedSchemas, roles]);
+  const statements = isWanted
+    ? [...(await grantStatements(source, roles, signature.omittedSchemas)), ...hidden.map(({ text }) => text)]
+    : [];
   const notes = [
     ...ifAny(roles, (names) => `The grants to ${names} are kept. Memberships in these roles are not imported.`),
     ...ifAny(

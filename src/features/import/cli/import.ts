@@ -62,6 +62,7 @@ function checkFlags(flags: ImportFlags): void {
     flags.jobs,
     flags.locale,
     flags.keepGrants,
+    flags.liftRowSecurity,
     flags.allowAdministered,
     ...flags.excludeObject,
     ...flags.excludeSchema,
@@ -69,7 +70,7 @@ function checkFlags(flags: ImportFlags): void {
   ];
   if (flags.from === undefined && forStart.some((value) => value !== undefined))
     throw usage(
-      '--follow, --password-file, --jobs, --locale, --keep-grants, --allow-administered and the --exclude options need --from',
+      '--follow, --password-file, --jobs, --locale, --keep-grants, --lift-row-security, --allow-administered and the --exclude options need --from',
     );
   if (flags.acceptMissing.length > 0 && ![flags.from, flags.compare, flags.finish].some(Boolean))
     throw usage('--accept-missing needs --from, --compare or --finish');
@@ -103,6 +104,7 @@ async function requestOf(from: string, flags: ImportFlags, { terminal }: Session
     locale: flags.locale,
     accept_missing: flags.acceptMissing,
     keep_grants: flags.keepGrants,
+    lift_row_security: flags.liftRowSecurity,
     allow_administered: flags.allowAdministered,
     exclude_objects: flags.excludeObject,
     exclude_schemas: flags.excludeSchema,

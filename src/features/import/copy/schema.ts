@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { applyGrants } from '../adapt/grants.ts';
 import { storeSettings } from '../adapt/settings.ts';
+import { closingStatements } from '../adapt/unfiltered.ts';
 import { except, readArchive, withDependents } from '../load/archive.ts';
 import type { Load } from '../load/run.ts';
 import { fixPaths } from '../load/search-path.ts';
@@ -53,7 +54,11 @@ export async function prepareForRows(copy: Copy, load: Load): Promise<readonly s
 export function setPrivileges(copy: Copy): Promise<void> {
   const { loader, survey, adaptations } = copy;
   return asOwner(copy, loader, async (here) => {
+    const { closed = [], grants } = adaptations ?? {};
+    await applyGrants(here, {
+      statements: [...closingStatements(loader.database, closed), ...(grants?.statements ?? [])],
+    });
     for (const name of survey.privateRoutines) await here(`REVOKE ALL ON ROUTINE ${name} FROM PUBLIC`);
-    if (adaptations !== undefined) await applyGrants(here, adaptations.grants);
+    if (survey.closesRoutines) await here('ALTER DEFAULT PRIVILEGES REVOKE ALL ON ROUTINES FROM PUBLIC');
   });
 }

@@ -1,5 +1,7 @@
 // Gives the copy the partitions that the source has now. Job queues and schedulers add and drop them without a migration. A new one
 // is not published, so the finish copies and compares its rows like those of any table that does not replicate.
+import { applyGrants } from '../adapt/grants.ts';
+import { closedToGroups, closingStatements } from '../adapt/unfiltered.ts';
 import { SqlFailure } from '../../../postgres/access/base/sql-failure.ts';
 import type { Query } from '../../feature.ts';
 import { fetchTables, removeArchive } from '../copy/schema.ts';
@@ -9,6 +11,8 @@ import type { ArchiveEntry } from '../load/archive.ts';
 import { restoreEntries } from '../load/run.ts';
 import { type ImportRecord, saveRecord } from '../record.ts';
 import type { SchemaChange } from '../source/signature.ts';
+import { readRowSecurity } from '../source/row-security.ts';
+import { atSource } from '../source/session.ts';
 import { asOwner } from '../staging/staging.ts';
 import { FOREIGN_KEY_VIOLATION, forgetKeys } from './foreign-keys.ts';
 
@@ -68,7 +72,17 @@ export async function followPartitions(copy: Copy, record: ImportRecord, change:
     wanted.flatMap((name) => current.partitions[name]?.parent ?? []),
   );
   for (const names of chunksOf(wanted, TABLES_PER_DUMP)) await createPartitions(copy, names);
+  await closePartitions(copy, wanted);
   return saveRecord(copy, { ...record, signature: current });
+}
+
+/** The policies of a table do not apply to those who use one of its partitions. */
+async function closePartitions(copy: Copy, names: readonly string[]): Promise<void> {
+  const { survey, request, loader } = copy;
+  if (names.length === 0 || survey.secured.length === 0) return;
+  const security = await atSource(copy, request, (source) => readRowSecurity(source, survey.signature.omittedSchemas));
+  const closed = closedToGroups(security).filter(({ name }) => names.includes(name));
+  await asOwner(copy, loader, (here) => applyGrants(here, { statements: closingStatements(loader.database, closed) }));
 }
 
 /** One statement drops many, because they can have foreign keys to each other. */

@@ -54,6 +54,8 @@ interface Contents {
   readonly policyRoles: Names;
   readonly usedRoles: Names;
   readonly privateRoutines: Names;
+  /** Whether an owner's default privileges keep PUBLIC from new functions. */
+  readonly closesRoutines: boolean;
   readonly untrustedRoutines: Names;
   readonly replicaTriggers: Names;
   readonly omittedObjects: Names;
@@ -97,8 +99,16 @@ const SERVER = `
     pg_is_in_recovery() as "isStandby", pg_has_role(datdba, 'usage') as "isOwner"
   from pg_database d where datname = current_database()`;
 
-/** $3 lists the excluded objects. */
-const isKept = (row: string): string => `${row}.tableoid || ' ' || ${row}.oid not in (select unnest($3::text[]))`;
+/** The parameter `excluded` lists the ids of the excluded objects. */
+export function isKept(row: string, excluded = '$3'): string {
+  return `${row}.tableoid || ' ' || ${row}.oid not in (select unnest(${excluded}::text[]))`;
+}
+
+/** Whether another object, such as a policy, calls the function `p`. That needs no privilege on its schema. */
+export const IS_REFERENCED = `exists (select from pg_depend where refclassid = p.tableoid and refobjid = p.oid and deptype = 'n')`;
+/** Whether only its schema keeps PUBLIC from the SECURITY DEFINER function `p`. In a copy, the groups may use every schema. */
+export const IS_HIDDEN = `prosecdef and has_function_privilege('public', p.oid, 'execute')
+  and not has_schema_privilege('public', pronamespace, 'usage') and not ${IS_REFERENCED}`;
 
 /** $2 lists the imported extensions. Of their relations, only those with the user's data count. */
 const RELATIONS = `relations as (
@@ -146,7 +156,10 @@ const CONTENTS = `with ${RELATIONS}, here as (select oid from pg_database where 
       where ${isKept('p')} and polrelid in (select oid from relations) order by 1) as "policyRoles",
     array(select rolname from pg_roles where rolname !~ '^pg_'
       and oid in (select refobjid from pg_shdepend where dbid = (table here)) order by 1) as "usedRoles",
-    ${routines("prosecdef and not has_function_privilege('public', p.oid, 'execute')")} as "privateRoutines",
+    ${routines(`(prosecdef and not has_function_privilege('public', p.oid, 'execute') or ${IS_HIDDEN})`)} as "privateRoutines",
+    exists (select from pg_default_acl where defaclobjtype = 'f' and defaclnamespace = 0
+      and not exists (select from aclexplode(defaclacl) where grantee = 0)
+      and defaclrole in (select relowner from relations union select proowner from pg_proc where pronamespace in ${SCHEMAS})) as "closesRoutines",
     ${routines(`prokind <> 'a' and prolang in (select oid from pg_language where not lanpltrusted)
       and not exists (select from pg_depend where classid = p.tableoid and objid = p.oid and deptype = 'i')`)} as "untrustedRoutines",
     array(select 'event trigger ' || evtname from pg_event_trigger t where ${extensionOf('t')} is null
