@@ -1,11 +1,12 @@
 // Compares who gets in before and after a restore in place. A standby without an upstream stands for the copy at its target.
 import { writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
+import { CopyServer } from '../../../src/features/copies/copy-server.ts';
 import { loginNotes, passwordStatements, readPasswords } from '../../../src/features/restore/run/passwords.ts';
 import { scramVerifier } from '../../../src/postgres/access/sql/password-verifier.ts';
 import { view } from '../../support/core-builders.ts';
 import { type LoginServer, startLoginServer } from '../../support/logins/server.ts';
-import { valueAt, withQuery } from '../../support/lone-server.ts';
+import { valueAt } from '../../support/lone-server.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
 import { abilitiesIn } from '../../support/rights/abilities.ts';
 
@@ -76,14 +77,17 @@ describeVersions([15, 18], 'a restore in place on PostgreSQL %i', (version) => {
     const users = IN_FILE.map((name) => ({ name, database: 'shop' }));
     writeFileSync(file, JSON.stringify({ version: 1, cluster: 'demo', nodes: [], users }));
     const local = server.restoreHost();
-    const sql = (text: string) => withQuery(copy.server.target, async (query) => (await query(text))[0]);
+    const place = { ...copy.server.target, database: 'postgres', login: { username: 'postgres' } };
+    const held = Object.create(CopyServer.prototype, {
+      local: { value: local },
+      place: { value: place },
+    }) as CopyServer;
+    const sql = (...statements: readonly string[]) => held.sql(...statements);
     const revive = ["it's revived", 'misspelled'];
-    const passwords = await readPasswords({ local, sql } as never, view({}), { revive }, file);
+    const passwords = await readPasswords(held, view({}), { revive }, file);
     await sql('select pg_promote()');
     // An interrupted promotion repeats them.
-    await withQuery(copy.server.target, async (query) => {
-      for (const text of [...passwordStatements(passwords), ...passwordStatements(passwords)]) await query(text);
-    });
+    await sql(...passwordStatements(passwords), ...passwordStatements(passwords));
 
     const { app, listed, raised, "it's revived": revived } = atTarget;
     expect(await abilitiesIn(copy, 'shop', USERS)).toEqual({ ...before, app, listed, raised, "it's revived": revived });

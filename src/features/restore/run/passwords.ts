@@ -210,7 +210,7 @@ export function passwordStatements(passwords: Passwords | undefined): readonly s
   const { kept = [], statements = [] } = passwords ?? {};
   const changes = [
     ...kept.map(({ name, verifier }) => updateRole(name, [setPassword(verifier)])),
-    ...(statements.length === 0 ? [] : [statements.join(';\n')]),
+    ...(statements.length === 0 ? [] : ['BEGIN', ...statements, 'COMMIT']),
   ];
   return changes.length === 0 ? [] : [...UNOBSERVED, ...changes];
 }
