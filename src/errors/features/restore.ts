@@ -47,6 +47,11 @@ export const RESTORE_ERRORS = {
     message: 'cannot restore to {target}: WAL file {file} is missing from the archive',
     hint: 'put the file back, or choose a target before {lsn}',
   }),
+  endUnconfirmed: defineError({
+    code: 'KN0246',
+    message: 'the copy could lack commits of cluster {cluster}: {member} is running as its primary, but {reason}',
+    hint: 'run "kornakctl backup status" in that cluster, and repair its archiving or admit this cluster to its REST API; to restore what the archive has now, add --accept-archive-end',
+  }),
   foreignBackup: defineError({
     code: 'KN0214',
     message: 'the backup belongs to another cluster: its system identifier is {theirs}, but {cluster} has {ours}',

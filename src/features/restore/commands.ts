@@ -30,6 +30,8 @@ export const restoreCommand = command('restore [cluster]', {
     '--repo-time <time>': 'read a bucket with versioning as it was at this time, before backups were deleted',
     '--from-cluster <name>': "restore another cluster's backup into this cluster",
     '--take-over-archive': 'confirm that the original cluster is lost, and continue its archive',
+    '--accept-archive-end':
+      'with --from-cluster and --latest: restore what is archived, although the running original may have later commits',
     '--from-basebackup <dir>': { help: 'restore a backup made with pg_basebackup', path: 'onMember' },
     '--wal-archive <dir>': { help: 'directory with the WAL for --from-basebackup', path: 'onMember' },
     '-m, --member <name>':

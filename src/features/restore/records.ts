@@ -38,6 +38,8 @@ export interface Extracted {
   /** The original may keep running. */
   readonly isSeparate?: boolean;
   readonly archiveMoves?: readonly ArchiveMove[] | undefined;
+  /** Says that the archive may lack the original's last commits. */
+  readonly endNote?: string | undefined;
   /** If replay passes this position, an earlier restore has discarded the target. */
   readonly discarded?: { readonly beyond: string; readonly problem: Problem } | undefined;
 }

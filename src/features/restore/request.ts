@@ -29,6 +29,8 @@ export interface RestoreRequest {
   readonly from_cluster?: string | undefined;
   /** The cluster that wrote the archive is gone for good, so this one may archive there. */
   readonly take_over_archive?: boolean | undefined;
+  /** Restore what the archive has, although the running original does not confirm that this is all. */
+  readonly accept_archive_end?: boolean | undefined;
   readonly from_basebackup?: string | undefined;
   readonly wal_archive?: string | undefined;
   /** Delete the data of the restoring member first, to make room. */
@@ -76,6 +78,7 @@ export const RESTORE_REQUEST: z.ZodType<RestoreRequest> = z
       .optional(),
     from_cluster: TEXT.optional(),
     take_over_archive: z.boolean().optional(),
+    accept_archive_end: z.boolean().optional(),
     from_basebackup: PATH.optional(),
     wal_archive: PATH.optional(),
     overwrite: z.boolean().optional(),
@@ -84,7 +87,7 @@ export const RESTORE_REQUEST: z.ZodType<RestoreRequest> = z
     port: z.int('must be a number from 1 to 65535').min(1).max(65_535).optional(),
   })
   .superRefine((request, context) => {
-    const conflict = conflictIn(request) ?? conflictWithEnd(request);
+    const conflict = conflictIn(request) ?? conflictWithEnd(request) ?? conflictWithAcceptance(request);
     if (conflict !== undefined) context.addIssue(conflict);
   });
 
@@ -114,6 +117,19 @@ function conflictWithEnd(request: RestoreRequest): string | undefined {
   const other = (['backup', 'timeline', 'from_basebackup'] as const).find((field) => request[field] !== undefined);
   if (request.target.kind !== 'backup' || other === undefined) return undefined;
   return `--${other.replace('_', '-')} does not apply to a restore to the end of a backup`;
+}
+
+function conflictWithAcceptance({
+  accept_archive_end: accepts,
+  from_cluster,
+  target,
+}: RestoreRequest): string | undefined {
+  const applies = from_cluster !== undefined && target.kind === 'latest';
+  return accepts === true && !applies ? '--accept-archive-end needs --from-cluster and --latest' : undefined;
+}
+
+export function isOfOtherCluster(request: RestoreRequest | undefined, scope: string): boolean {
+  return (request?.from_cluster ?? scope) !== scope;
 }
 
 /** The label or name of the backup that the request asks for, if any. */

@@ -2,12 +2,14 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
+import { archiveCurrentWal } from '../../../src/features/restore/archive-wal.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
-import { survey } from '../../../src/features/restore/plan/survey.ts';
+import { currentCatalog, survey } from '../../../src/features/restore/plan/survey.ts';
 import { loopDisksRefused } from '../../../lab/faults/loop-disk.ts';
 import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
 import { HAS_PGBACKREST } from '../../support/backups.ts';
+import { archiveInto } from '../../support/lone-repository.ts';
 import { LoneServer, valueAt } from '../../support/lone-server.ts';
 import { scratchDirectory } from '../../support/restores.ts';
 
@@ -39,6 +41,23 @@ test('a new cluster may archive into the archive that it is restored from only w
     [server.restoreHost(), false],
   ] as const)
     expect(await survey(host, { ...request, inspect: inspects })).toMatchObject({ takesOverArchive: false });
+});
+
+test.skipIf(!HAS_PGBACKREST)('a restore sees WAL that is archived after its survey', async () => {
+  const server = await LoneServer.start();
+  await (
+    await archiveInto(server)
+  )('backup');
+  const plain = server.restoreHost({}, await server.sql('select system_identifier as value from pg_control_system()'));
+  const sources = () => ({ local: { kornak: { backup: { repository: { path: server.repository } } } }, shared: {} });
+  const host = { ...plain, context: { ...plain.context, sources } };
+  const found = await survey(host, { target });
+  const segment = await server.sql('select pg_walfile_name(pg_create_restore_point($$a$$)) as value');
+  expect(found.archived.has(segment)).toBe(false);
+
+  expect(await archiveCurrentWal(host)).toBe(true);
+
+  expect((await currentCatalog(host, { target }, found)).segments.has(segment)).toBe(true);
 });
 
 test.skipIf(!HAS_PGBACKREST)(

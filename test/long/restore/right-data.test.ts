@@ -54,7 +54,7 @@ describe.skipIf(!HAS_PGBACKREST || !extensionsOf(15).includes('pg_cron'))('with 
     });
     const [leader] = await startMembers(copy);
 
-    const { plan, result } = await restore(leader, '--from-cluster', 'demo', '--latest');
+    const { plan, result } = await restore(leader, '--from-cluster', 'demo', '--latest', '--accept-archive-end');
 
     // The copy lacks the original's default login, so only the restored data can name the subscriptions.
     expect(plan.notes).toEqual([

@@ -64,6 +64,7 @@ export function requestOf(flags: Partial<RestoreFlags>, now: Date, localZone: st
     repo_time: flags.repoTime && parseTypedTime(flags.repoTime, now, localZone),
     from_cluster: flags.fromCluster,
     take_over_archive: flags.takeOverArchive,
+    accept_archive_end: flags.acceptArchiveEnd,
     from_basebackup: flags.fromBasebackup && resolve(flags.fromBasebackup),
     wal_archive: flags.walArchive && resolve(flags.walArchive),
     overwrite: flags.overwrite === undefined ? undefined : true,

@@ -5,14 +5,14 @@ import { literal } from '../../../core/model/sql-quote.ts';
 import type { TaskProgress } from '../../../core/model/task.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
-import { isOver, pause } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { WalPath } from '../../repository/coverage.ts';
 import { withDiskWatch } from '../../../system/disk-watch.ts';
 import { RESERVE_BYTES } from '../../copies/disk-watch.ts';
 import { type Instance, scratchDirOf } from '../../copies/instance.ts';
-import type { Tablespace } from '../plan/catalog.ts';
-import { assertSameSystem, type Survey, survey } from '../plan/survey.ts';
+import { archiveEndNote, assertEndAccepted, wantsAllCommits } from '../plan/archive-end.ts';
+import type { Catalog, Tablespace } from '../plan/catalog.ts';
+import { assertSameSystem, currentCatalog, type Survey, survey } from '../plan/survey.ts';
 import type { CopyState, Extracted } from '../records.ts';
 import type { RestoreRequest } from '../request.ts';
 import { registeredWithSource } from '../source/registration.ts';
@@ -22,7 +22,7 @@ import { extractCopy } from './copy-files.ts';
 import { CopyServer } from '../../copies/copy-server.ts';
 import { recoverKeptData } from './kept-data.ts';
 import { unlockTablespaces } from './late-tablespaces.ts';
-import { askToArchive } from './newest-wal.ts';
+import { secureNewestWal } from './newest-wal.ts';
 import { parked, parkedTablespace, removeParked, walHomeOf } from '../../copies/places.ts';
 import { recover, type Recovery, TargetMissed } from './recover.ts';
 import { progressMeter } from './progress-meter.ts';
@@ -43,6 +43,7 @@ export interface Prepared {
 }
 
 const REPLAYING = 'replaying WAL';
+const ARCHIVING = 'waiting for the primary to archive its newest WAL';
 
 export function prepareCopy(local: Instance, preparation: Preparation): Promise<Prepared> {
   const { state, progress } = preparation;
@@ -124,35 +125,53 @@ export async function discardCopy(local: Instance, { label, request, tablespaces
   if (request !== undefined) await removeParked(local.dataDir, label, tablespaces);
 }
 
+/** A refusal must come before the hours of extraction. If there can be none, the primary archives during them. */
+async function surveyWithNewestWal(
+  local: Instance,
+  request: RestoreRequest,
+  { state, progress }: Preparation,
+): Promise<{ readonly found: Survey; readonly archiving?: Promise<unknown>; readonly endNote?: string | undefined }> {
+  const { missed } = state();
+  const found = await survey(local, request, missed);
+  const { primary } = found;
+  const wantsAll = wantsAllCommits(request, local.context.scope);
+  if (primary === undefined) return { found, endNote: wantsAll ? archiveEndNote(found) : undefined };
+  // An attempt with a newer backup has asked already.
+  if (local.drill !== undefined || missed.length > 0) return { found };
+  const readCatalog = (): Promise<Catalog> => currentCatalog(local, request, found);
+  const archiving = secureNewestWal(local, { primary, timeline: found.timeline, readCatalog }, request);
+  if (!wantsAll) return { found, archiving };
+  progress({ phase: ARCHIVING });
+  const doubt = await archiving;
+  assertEndAccepted(found, request, doubt);
+  // This checks the new WAL for gaps, and makes recovery fail if it stops before that WAL.
+  const again = await survey(local, request, missed);
+  return { found: again, endNote: archiveEndNote({ ...again, primary }, doubt) };
+}
+
 async function extract(local: Instance, request: RestoreRequest, preparation: Preparation): Promise<Extracted> {
   const { state, update, progress } = preparation;
   progress({ phase: 'reading the backups' });
-  const found = await survey(local, request, state().missed);
+  const { found, archiving, endNote } = await surveyWithNewestWal(local, request, preparation);
   const { source, route } = found;
   for (const text of source.notes ?? [])
     local.context.publish({ kind: 'restore.repository_skipped', level: 'WARNING', text });
   if (found.spaceWarning !== undefined) local.context.log.log('WARNING', found.spaceWarning);
-  const primary = local.drill === undefined ? found.primary : undefined;
   const tablespaces = found.tablespaces.map((tablespace) => ({ ...tablespace, path: homeOf(local, tablespace) }));
   await update({ tablespaces: tablespaces.map(({ path }) => path) });
-  const archiving = primary && askToArchive(local, primary, request);
   const phase = local.drill === undefined ? `restoring backup ${route.backup.label}` : 'restoring files';
   progress({ phase });
   const { label } = state();
   const meter = progressMeter(local.context.clock, phase, route.backup.bytes);
   const onProgress = (fraction: number): void => progress(meter(fraction));
   await extractCopy(local, { source, backup: route.backup, tablespaces, label, onProgress });
-  const archived = await archiving;
-  // An attempt with a newer backup has waited already.
-  if (archived !== undefined && !isOver(archived) && state().missed.length === 0) {
-    progress({ phase: 'waiting for the original to archive its newest WAL' });
-    await pause(Infinity, archived);
-  }
+  if (archiving !== undefined) progress({ phase: ARCHIVING });
+  await archiving;
   const majorVersion = (await directoryVersion(parked(local.dataDir, label))) ?? 0;
   await assertVersion(local, found.view, { ...found.catalog, majorVersion }, request);
   const server = await serverOn(local, label);
   assertSameSystem(local, found, request, (await server.control()).control.systemId);
-  const extracted = await extractedFrom(found, request, server.dir);
+  const extracted = { ...(await extractedFrom(found, request, server.dir)), endNote };
   await update({ extracted });
   return extracted;
 }

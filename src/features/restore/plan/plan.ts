@@ -19,6 +19,7 @@ import { replacementNotes, separationNotes } from '../side-effects.ts';
 import { registrationWarning } from '../source/registration.ts';
 import type { RestorePlan } from '../status.ts';
 import { isOfUpgradedCluster } from '../versions.ts';
+import { archiveEndNote, wantsAllCommits } from './archive-end.ts';
 import { firstUnchecked } from './route.ts';
 import { runningPrimary, type Survey, survey } from './survey.ts';
 import type { Discarded } from './timelines.ts';
@@ -129,6 +130,7 @@ async function notesOf(
     hasFallback && 'If the target precedes this backup, older backups are tried.',
     discarded && timelineNote(discarded, request),
     uncheckedNote(found, request),
+    wantsAllCommits(request, local.context.scope) && archiveEndNote(found),
     upgradeNote(found, request),
     request.inspect !== true && collationNote(local, found),
     request.inspect !== true && oneCopyNote(found.view.config.value),

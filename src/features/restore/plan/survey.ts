@@ -145,6 +145,15 @@ async function checkTakeover(
   throw new Refusal(RESTORE_ERRORS.archiveInUse({ cluster: local.context.scope, source: archive }));
 }
 
+/** A source keeps its first listing, so this opens another one. */
+export async function currentCatalog(
+  local: Instance,
+  request: RestoreRequest,
+  { origin, timeline }: Survey,
+): Promise<Catalog> {
+  return (await openSource(local, request, origin)).catalog(timeline);
+}
+
 async function openSource(local: Instance, request: RestoreRequest, origin: ClusterView): Promise<BackupSource> {
   const { scope } = local.context;
   const { from_cluster: cluster = scope, from_basebackup: dir, wal_archive: archive = '' } = request;

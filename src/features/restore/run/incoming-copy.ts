@@ -9,6 +9,7 @@ import { discardCopy, type Preparation, prepareCopy, serverOn } from '../copy/pr
 import { assertCanServe, finishInterruptedPromotion, isPromoted, promote } from '../copy/promote.ts';
 import { type Instance, readView } from '../../copies/instance.ts';
 import { type CopyState, writeRecord } from '../records.ts';
+import { isOfOtherCluster } from '../request.ts';
 import {
   DETACH_SUBSCRIPTIONS,
   REPLICATION,
@@ -55,8 +56,7 @@ async function recordPasswords(server: CopyServer, { state, update }: Preparatio
 }
 
 export function incomingCopy(local: Instance, { label, request }: CopyState): IncomingCopy {
-  const { scope } = local.context;
-  const isOther = (request?.from_cluster ?? scope) !== scope;
+  const isOther = isOfOtherCluster(request, local.context.scope);
   const isSeparate = ({ extracted }: CopyState): boolean => extracted?.isSeparate ?? isOther;
   const changesFor = (state: CopyState): readonly string[] =>
     isSeparate(state) ? [DETACH_SUBSCRIPTIONS] : passwordStatements(state.passwords);

@@ -251,10 +251,12 @@ export class Run {
   }
 
   async #notes(): Promise<Journal['notes']> {
-    const { notes } = this.#journal;
+    const { notes, extracted } = this.#journal;
     const view = await readView(this.#local).catch(() => undefined);
-    const note = alonePermission(view) && oneCopyNote(view?.config.value);
-    return note === undefined ? notes : [...(notes ?? []), note];
+    const more = [extracted?.endNote, alonePermission(view) && oneCopyNote(view?.config.value)].filter(
+      (note) => note !== undefined,
+    );
+    return more.length === 0 ? notes : [...(notes ?? []), ...more];
   }
 
   get #keptPasswords(): readonly string[] | undefined {
