@@ -97,6 +97,11 @@ export const IMPORT_ERRORS = {
     message: 'the copy differs from the source: {tables}',
     hint: 'do not use the copy; run "kornakctl import --abort" if it follows the source, and import again',
   }),
+  outdated: defineError({
+    code: 'KN0389',
+    message: 'database "{database}" was imported, but may lack commits, because {reason}',
+    hint: 'the copy is kept, but do not move the application to it; stop every writer at the source, run "kornakctl psql -c {drop}", and import again, or use --follow. For a rehearsal, add --allow-writes',
+  }),
   generatedDiffers: defineError({
     code: 'KN0382',
     message: 'these generated columns have other values here than at the source: {columns}',

@@ -16,6 +16,7 @@ export const IMPORT_REQUEST = z.strictObject({
   exclude_schemas: z.array(TEXT).optional(),
   exclude_extensions: z.array(TEXT).optional(),
   exclude_objects: z.array(TEXT).optional(),
+  allow_writes: z.boolean().optional(),
   keep_grants: z.boolean().optional(),
   lift_row_security: z.boolean().optional(),
   allow_administered: z.boolean().optional(),

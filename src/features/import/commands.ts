@@ -17,6 +17,10 @@ export const importCommand = command('import [cluster]', {
       path: 'input',
     },
     '--follow': 'keep the source in service, and replicate its changes until --finish',
+    '--allow-writes': {
+      help: 'for a rehearsal: exit with 0 although the source was written to during the copy',
+      conflicts: ['follow'],
+    },
     '--jobs <number>': 'tables to copy at once (default: 4)',
     '--locale <name>': "use UTF-8 and this locale instead of the source's encoding and sort order",
     '--keep-grants': "keep the source's grants to roles that exist in this cluster",

@@ -1,15 +1,19 @@
 // Plans and starts an import. If it fails, it removes what it has created on both sides.
 import { randomBytes } from 'node:crypto';
+import { namesText } from '../../core/basics/first-few.ts';
 import { reasonOf } from '../../core/basics/thrown.ts';
+import { identifier } from '../../core/model/sql-quote.ts';
 import { IMPORT_ERRORS } from '../../errors/features/import.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { shellQuote } from '../../system/shell-quote.ts';
 import { readAdaptations } from './adapt/adaptations.ts';
 import type { ImportPlan, ImportRequest, ImportResult } from './api.ts';
+import { markSource, type SourceMark, tablesWrittenSince, withWrites } from './check/later-writes.ts';
 import { previewSkipped } from './check/preview.ts';
 import { checkSkipped, completeAndCheck } from './check/stages.ts';
-import { verdictOf } from './check/verdict.ts';
+import { type Check, summaryOf, verdictOf } from './check/verdict.ts';
 import { type Copied, copyDatabase } from './copy/first-copy.ts';
 import { awaitStandby } from './copy/last-steps.ts';
 import { supervised } from './copy/supervise.ts';
@@ -39,6 +43,13 @@ import { readDestination } from './staging/destination.ts';
 import { renameStaging, tidyAfterRename } from './staging/rename.ts';
 import { createStaging, dropStaging, openLoader, stagingFor } from './staging/staging.ts';
 import { asSuperuser, forCleanUp, type Target } from './target.ts';
+
+interface CopiedOnce extends Copied {
+  /** Why the copy may lack commits of the source. */
+  readonly outdated?: string | undefined;
+}
+
+const NAMES_MAX = 10;
 
 export function importProblem(error: unknown): Problem {
   return error instanceof KornakError ? error.problem : IMPORT_ERRORS.failed({ detail: reasonOf(error) });
@@ -89,14 +100,20 @@ export async function planImport(target: Target, request: ImportRequest): Promis
 }
 
 export async function startImport(target: Target, request: ImportRequest): Promise<ImportResult> {
-  const { unfinished, ...result } = await copyIn(target, request);
+  const { unfinished, outdated, ...result } = await copyIn(target, request);
   const state =
     result.outcome === 'following' ? 'follows its source, and can be completed after the finish' : 'was imported';
-  assertFinished(`database "${result.database}" ${state}`, unfinished, result.notes);
-  return result;
+  const { database } = result;
+  const notes =
+    outdated === undefined ? result.notes : [`The copy may lack commits, because ${outdated}.`, ...result.notes];
+  assertFinished(`database "${database}" ${state}`, unfinished, notes);
+  if (outdated === undefined || request.allow_writes === true) return { ...result, notes };
+  const drop = shellQuote(`DROP DATABASE ${identifier(database)} WITH (FORCE)`);
+  const others = result.notes.map((note) => `\n    Note: ${note}`).join('');
+  throw new Refusal(IMPORT_ERRORS.outdated({ database, reason: outdated + others, drop }));
 }
 
-function copyIn(target: Target, request: ImportRequest): Promise<ImportResult & Copied> {
+function copyIn(target: Target, request: ImportRequest): Promise<ImportResult & CopiedOnce> {
   const { database, follow = false } = request;
   return withRecord(target, database, async (earlier) => {
     target.progress({ phase: 'checking the source' });
@@ -124,15 +141,16 @@ function copyIn(target: Target, request: ImportRequest): Promise<ImportResult & 
       const warnings = await supervised(trial, trySchema);
       await dropStaging(target, { ...record, newRoles: [] });
       const copy = await create([]);
-      const { compared, notes, unfinished } = await (follow
+      const { notes, ...copied }: CopiedOnce = await (follow
         ? supervised(copy, (current) => copyAndSubscribe(current, record))
         : copyOnce(copy, record));
       // A single copy has refreshed its views by now, which settles the warnings.
       return {
         database,
         outcome: follow ? 'following' : 'imported',
-        compared,
-        unfinished,
+        compared: copied.compared,
+        unfinished: copied.unfinished,
+        outdated: copied.outdated,
         notes: [...adaptations.notes, ...(follow ? warnings : []), ...notes],
       };
     } catch (error) {
@@ -141,18 +159,44 @@ function copyIn(target: Target, request: ImportRequest): Promise<ImportResult & 
   });
 }
 
-async function copyOnce(copy: Copy, record: ImportRecord): Promise<Copied> {
-  const { compared, notes, unfinished } = await supervised(copy, async (current) => {
+async function copyOnce(copy: Copy, record: ImportRecord): Promise<CopiedOnce> {
+  const mark = await atSource(copy, copy.request, markSource);
+  const { check, notes, unfinished } = await supervised(copy, async (current) => {
     const copied = await copyDatabase(current);
-    const check = await atSource(current, copy.request, (source) => completeAndCheck(current, source, copied.check));
-    return { ...copied, compared: verdictOf(copy, check), unfinished: [...copied.unfinished, ...check.unfilled] };
+    const all = await atSource(current, copy.request, (source) => completeAndCheck(current, source, copied.check));
+    verdictOf(copy, all);
+    return { ...copied, check: all, unfinished: [...copied.unfinished, ...all.unfilled] };
   });
   await readDestination(copy, record.database);
   await copy.passPointOfNoReturn();
   await renameStaging(copy, record, (query) => writeRecord(query, { ...record, phase: 'finished' }));
   const more = [...(await tidyAfterRename(copy, record)), ...(await awaitStandby(copy, record.database))];
   await deleteRecord(copy, record);
-  return { compared, unfinished, notes: [...notes, ...more] };
+  return { ...(await checkSourceAgain(copy, mark, check)), unfinished, notes: [...notes, ...more] };
+}
+
+/** This comes last, to leave the least time for a write that goes unnoticed. The copy stays, whatever it finds. */
+async function checkSourceAgain(
+  copy: Copy,
+  mark: SourceMark,
+  check: Check,
+): Promise<Pick<CopiedOnce, 'compared' | 'outdated'>> {
+  try {
+    const written = await supervised(copy, (current) =>
+      atSource(current, copy.request, (source) => tablesWrittenSince(current, source, mark, check)),
+    );
+    const names = namesText(
+      written.map(({ name }) => name),
+      NAMES_MAX,
+    );
+    const outdated = written.length === 0 ? undefined : `the source was written to during the import: ${names}`;
+    return { compared: summaryOf(withWrites(check, written)), outdated };
+  } catch (error) {
+    return {
+      compared: summaryOf(check),
+      outdated: `the source could not be checked for later writes: ${reasonOf(error)}`,
+    };
+  }
 }
 
 /** Returns the problem to report. The record is read again, because the last commit may have succeeded. */

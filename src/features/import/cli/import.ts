@@ -59,6 +59,7 @@ function checkFlags(flags: ImportFlags): void {
   const forStart = [
     flags.passwordFile,
     flags.follow,
+    flags.allowWrites,
     flags.jobs,
     flags.locale,
     flags.keepGrants,
@@ -70,7 +71,7 @@ function checkFlags(flags: ImportFlags): void {
   ];
   if (flags.from === undefined && forStart.some((value) => value !== undefined))
     throw usage(
-      '--follow, --password-file, --jobs, --locale, --keep-grants, --lift-row-security, --allow-administered and the --exclude options need --from',
+      '--follow, --allow-writes, --password-file, --jobs, --locale, --keep-grants, --lift-row-security, --allow-administered and the --exclude options need --from',
     );
   if (flags.acceptMissing.length > 0 && ![flags.from, flags.compare, flags.finish].some(Boolean))
     throw usage('--accept-missing needs --from, --compare or --finish');
@@ -100,6 +101,7 @@ async function requestOf(from: string, flags: ImportFlags, { terminal }: Session
     password: password || undefined,
     database: flags.database ?? database,
     follow: flags.follow,
+    allow_writes: flags.allowWrites,
     jobs: flags.jobs && Number(flags.jobs),
     locale: flags.locale,
     accept_missing: flags.acceptMissing,
