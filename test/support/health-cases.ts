@@ -71,6 +71,8 @@ function recordedSlots(record: Partial<SlotRecord>): Change {
   return { view: { slots: { value: { ...NO_SLOT_RECORD, ...record }, revision: 1 } } };
 }
 
+const SAME_RELEASE: MemberChange = { key: { kornak: { protocol: 1, can: [], release: '1.2.3' } } };
+
 export const CALM: WorkloadFacts = {
   connections: { limit: 100, used: 89, idle: 80, idle_in_transaction: 0, waiting_for_lock: 0, top_user: 'app' },
   fullest_limit: null,
@@ -486,6 +488,12 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
     archive_backlog: { lost: { first: '00000002.history', last: '00000002.history', count: 1, at_ms: NOW_MS } },
   }),
   wal_dropped: facts({ dropped_wal: { file: '000000010000000000000007', at_ms: NOW_MS } }),
+  one_named_standby: {
+    config: { kornak: { ...LIMITS, require_standby: true } },
+    a: SAME_RELEASE,
+    b: SAME_RELEASE,
+    c: SAME_RELEASE,
+  },
   limits_unset: { a: { postgres: { has_temp_file_limit: false } } },
   wal_exceeds_disk: { c: { postgres: { wal: wal(52) } } },
   disk_forecast: facts({

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { verdictOf } from '../../../src/features/health/verdict.ts';
 import { CAUSES, type Change, DEAD_MACHINE, snapshotAfter } from '../../support/health-cases.ts';
 
@@ -53,4 +53,29 @@ test.each([[[{ name: 'a' }]], [undefined]])(
 test('the last member of a larger cluster is critical', () => {
   const findings = findingsOfOneMember([{ name: 'a' }, { name: 'b' }]);
   expect(findings.map(({ alert }) => alert)).toContain('no_sync_standby');
+});
+
+describe('the advice to use quorum mode', () => {
+  const advice = (change: Change) => verdictOf(snapshotAfter(change), ['one_named_standby']).findings[0]?.hint;
+  const named: Change = CAUSES.one_named_standby;
+  const third = (more: object): Change => ({ ...named, c: { key: { ...named.c?.key, ...more } } });
+
+  test('gives the step and its price, through the cluster file if setup made the cluster', () => {
+    expect(advice(named)).toMatch(/not promoted automatically.*synchronous_mode=quorum/s);
+    expect(advice({ ...named, more: { isFromSetup: true } })).toContain('setup apply');
+  });
+
+  test.each<[string, Change]>([
+    ['in quorum mode', { ...named, config: { ...config, synchronous_mode: 'quorum' } }],
+    ['if the primary may commit alone', { ...named, config: {} }],
+    ['if commits wait for both replicas', { ...named, config: { ...config, synchronous_node_count: 2 } }],
+    ['while a member is gone', { ...named, c: { isGone: true } }],
+    ['with a nosync member', third({ tags: { nosync: true } })],
+    ['with a nofailover member', third({ tags: { nofailover: true } })],
+    ['with a cascading replica', third({ tags: { replicatefrom: 'b' } })],
+    ['with a second site', third({ site: 'west' })],
+    ['beside Patroni', third({ kornak: undefined })],
+  ])('is not given %s', (_, change) => {
+    expect(advice(change)).toBeUndefined();
+  });
 });

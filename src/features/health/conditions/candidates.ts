@@ -7,6 +7,7 @@ import { type Conditions, listText, type Symptoms, wholeCluster } from '../condi
 import { ctl } from '../fixes.ts';
 import { limitsOf, type Snapshot } from '../snapshot.ts';
 import { isBeingCreated, type MemberState, topologyOf } from '../topology.ts';
+import { oneNamedStandby } from './named-standby.ts';
 import { replicaFailures } from './replication.ts';
 import { concernText, needsReindex } from '../../../core/model/fitness.ts';
 
@@ -17,6 +18,14 @@ export const CANDIDATE_CONDITIONS = {
     about: 'cluster',
     hint: 'run "kornakctl explain --candidates", and repair one replica',
     detect: wholeCluster(noCandidate),
+  },
+  one_named_standby: {
+    title: 'one named standby',
+    severity: 'info',
+    about: 'cluster',
+    quiet: 'note',
+    hint: 'set synchronous_mode to quorum, which needs no restart',
+    detect: wholeCluster(oneNamedStandby),
   },
 } satisfies Conditions;
 
