@@ -62,6 +62,10 @@ export function scheduleStep(schedule: Schedule, stored: JsonRecord | undefined,
   return { record: { ...record, attempts, retry_at: retryAt.toISOString() }, isDue: true };
 }
 
+function isLastAttempt({ record }: ScheduleStep): boolean {
+  return record?.attempts === ATTEMPTS;
+}
+
 /** Whether scheduled backups and dumps wait. A drill refuses them, and a node's update would break them. Both can outlast all attempts. */
 export function isScheduleDeferred({ operations }: Pick<FeatureContext, 'operations'>): boolean {
   const records = operations.list();
@@ -77,7 +81,7 @@ export async function runIfDue(
   context: Pick<FeatureContext, 'member' | 'cluster' | 'keys' | 'clock'>,
   name: string,
   schedule: Schedule,
-  run: () => Promise<boolean>,
+  run: (isLast: boolean) => Promise<boolean>,
 ): Promise<void> {
   const { keys, clock } = context;
   if (context.member?.status()?.isPrimary !== true || !context.cluster().isCurrent) return;
@@ -85,5 +89,5 @@ export async function runIfDue(
   const stored = keys.get(key);
   const step = scheduleStep(schedule, stored?.value, new Date(clock.wallAt()));
   if (step === undefined || !(await keys.write(key, step.record, stored?.revision ?? 0)) || !step.isDue) return;
-  if (await run()) await keys.update(key, () => handledRecord(schedule, new Date(clock.wallAt())));
+  if (await run(isLastAttempt(step))) await keys.update(key, () => handledRecord(schedule, new Date(clock.wallAt())));
 }

@@ -4,6 +4,7 @@ import type { StoredEvent } from '../../src/core/explain/failover-chain.ts';
 import type { ClusterView, KornakCapabilities, MemberData } from '../../src/core/model/cluster.ts';
 import type { JsonRecord } from '../../src/core/basics/json-record.ts';
 import type { OperationRecord } from '../../src/core/operations/record.ts';
+import { DUMP_ERRORS } from '../../src/errors/features/dump.ts';
 import { BACKUP_ERRORS } from '../../src/errors/features/backup.ts';
 import type { Problem } from '../../src/errors/problem.ts';
 import { emptyStatus } from '../../src/features/backup/report.ts';
@@ -596,6 +597,12 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   kept_backup_at_risk: { backup: problems(BACKUP_ERRORS.marksUnreadable) },
   expiry_failing: { backup: problems(BACKUP_ERRORS.retentionOverdue) },
   drill_failed: { backup: { last_drill: FAILED } },
+  dump_failed: {
+    more: { lastDump: { last_success_at: null, problem: DUMP_ERRORS.dumpFailed({ what: 'shop', detail: 'full' }) } },
+  },
+  full_backup_missed: {
+    backup: { full_due_at: '2000-01-01T00:00:00Z', last_backup: { ...backupAt(0), type: 'diff' } },
+  },
   verify_failed: { backup: { last_verify: FAILED } },
   member_cannot_archive: {
     backup: { members: [{ name: 'c', problem: BACKUP_ERRORS.memberCannotArchive({ member: 'c' }) }] },

@@ -3,6 +3,7 @@ import { periodic } from '../../api/client.ts';
 import { callFeature } from '../../client/feature-client.ts';
 import { isFeatureConfigured } from '../../config/features/feature-settings.ts';
 import { BACKUP_API } from '../backup/api.ts';
+import { lastScheduledDump } from '../health/facts/last-dump.ts';
 import { checksumRecords } from '../checksums/record.ts';
 import type { FeatureContext, LocalMember } from '../feature.ts';
 import { type EtcdProbe, memberEtcdProbe } from '../health/etcd/etcd-probe.ts';
@@ -66,6 +67,7 @@ export class Collector {
       ),
       routing: isCurrent ? routingStatus(this.#context.keysOf('routing'), view) : undefined,
       clientProbe: currentProbeStatus(this.#context),
+      lastDump: lastScheduledDump(this.#context),
     };
   }
 

@@ -13,6 +13,7 @@ import { possibleLeaders } from './member/announcer.ts';
 import type { BackupContext } from './member/repository-setup.ts';
 import { SCHEDULES } from './operations/automatic.ts';
 import { retentionProblem, surplusProblem } from './operations/expire.ts';
+import { SKEW_MS } from './operations/retention.ts';
 import { runningJobs, type Service, type Services } from './operations/start.ts';
 import { hasFailedDrill, recordAt, type RepositoryState } from './records.ts';
 import { aboutSecond, withSecondHint } from '../repository/second-texts.ts';
@@ -56,6 +57,12 @@ function nextRunsOf(context: BackupContext): BackupStatus['next_runs'] {
     return at === undefined ? [] : [[name, at.toISOString()] as const];
   });
   return Object.fromEntries(runs);
+}
+
+function fullDueAt(context: BackupContext, listing: BackupStatus['listing']): string | undefined {
+  const { full: cron, timeZone } = context.settings().schedule;
+  const newest = listing?.backups.findLast((backup) => backup.type === 'full' && isGood(backup));
+  return newest && nextRun({ cron, timeZone }, new Date(Date.parse(newest.finished_at) + SKEW_MS))?.toISOString();
 }
 
 /** The problems of the other members that can become the leader. */
@@ -168,6 +175,7 @@ function repositoryStatus(service: Service): BackupStatus {
     archive: watcher.progress?.status ?? null,
     running: runningOf(context),
     next_runs: nextRunsOf(context),
+    full_due_at: fullDueAt(context, listing),
     suspension: state.suspension,
     is_new: state.has_backups !== true,
     ...settingsShown(context.settings()),

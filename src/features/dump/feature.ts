@@ -12,6 +12,7 @@ import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { OPERATION_ERRORS } from '../../errors/operations.ts';
 import { Refusal } from '../../system/refusal.ts';
 import type { Feature, FeatureMetric } from '../feature.ts';
+import { LAST_DUMP_KEY, type LastDump, lastDumpIn } from '../health/facts/last-dump.ts';
 import { metric } from '../metrics.ts';
 import { accepted, ok, refused } from '../reply.ts';
 import { routesOf } from '../route.ts';
@@ -27,8 +28,6 @@ import type { Context, Task } from './tools.ts';
 const CHECK_MS = 1_000;
 /** Hours of work are lost if it stops, so it outlasts a loss of etcd for 14 s. */
 const RECORD_TTL_MS = 17_000;
-/** The outcome of the last dump, in etcd. */
-const LAST = 'last';
 
 const route = routesOf<Context>(({ detail }) => refused(409, DUMP_ERRORS.usage({ reason: detail })));
 
@@ -70,8 +69,8 @@ export const dumpFeature: Feature<'dump', Context> = {
     context.repeat(CHECK_MS, async () => {
       if (isScheduleDeferred(context)) return;
       const { path, cron, timeZone } = context.settings();
-      await runIfDue(context, 'dump', { cron: path === undefined ? undefined : cron, timeZone }, () =>
-        dumpAndWait(context),
+      await runIfDue(context, 'dump', { cron: path === undefined ? undefined : cron, timeZone }, (isLast) =>
+        dumpAndWait(context, isLast),
       );
     });
     return context;
@@ -104,8 +103,22 @@ function startDump(
   return start(context, { kind: 'dump', requestedBy }, (task) => dumpAndReport(context, databases, task));
 }
 
-async function dumpAndWait(context: Context): Promise<boolean> {
-  const started = await startDump(context, [], 'the dump scheduler');
+async function recordLast({ keys }: Context, change: Partial<LastDump>): Promise<void> {
+  await keys.update(LAST_DUMP_KEY, (last) => ({ ...last, ...change, version: 1 })).catch(() => undefined);
+}
+
+async function dumpAndWait(context: Context, isLastAttempt: boolean): Promise<boolean> {
+  // An attempt that is killed records nothing, and nobody would follow this one.
+  if (isLastAttempt && lastDumpIn(context.keys).problem === null) {
+    const detail = 'the earlier attempts did not finish';
+    await recordLast(context, { problem: DUMP_ERRORS.dumpFailed({ what: 'the cluster', detail }) });
+  }
+  const started = await startDump(context, [], 'the dump scheduler').catch(async (error: unknown) => {
+    // A dump that is running records its own outcome.
+    if (error instanceof Refusal && error.problem.code !== DUMP_ERRORS.busy.code)
+      await recordLast(context, { problem: error.problem });
+    throw error;
+  });
   await Promise.allSettled([started.result]);
   // An operator who cancels a dump does not want it to be repeated.
   return ['succeeded', 'cancelled'].includes(started.record().state);
@@ -113,9 +126,8 @@ async function dumpAndWait(context: Context): Promise<boolean> {
 
 /** A dump of chosen databases does not count as the cluster's last dump. */
 async function dumpAndReport(context: Context, databases: readonly string[], task: Task): Promise<Dump> {
-  const record = async (change: Partial<DumpStatus>): Promise<void> => {
-    if (databases.length === 0)
-      await context.keys.update(LAST, (last) => ({ ...last, ...change, version: 1 })).catch(() => undefined);
+  const record = async (change: Partial<LastDump>): Promise<void> => {
+    if (databases.length === 0) await recordLast(context, change);
   };
   try {
     const dump = await createDump(context, databases, task);
@@ -139,12 +151,10 @@ async function dumpAndReport(context: Context, databases: readonly string[], tas
 
 function statusOf(context: Context): DumpStatus {
   const settings = context.settings();
-  const last = (context.keys.get(LAST)?.value ?? {}) as { last_success_at?: string; problem?: Problem | null };
   const configured = settings.path !== undefined;
   return {
     configured,
-    last_success_at: last.last_success_at ?? null,
-    problem: last.problem ?? null,
+    ...lastDumpIn(context.keys),
     next_run: (configured ? nextRun(settings, new Date())?.toISOString() : undefined) ?? null,
   };
 }

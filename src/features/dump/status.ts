@@ -1,6 +1,7 @@
 // The responses of the dump feature. Times are ISO 8601 in UTC.
 import { z } from 'zod';
-import { PROBLEM, type Shape } from '../../client/endpoint.ts';
+import type { Shape } from '../../client/endpoint.ts';
+import { LAST_DUMP } from '../health/facts/last-dump.ts';
 
 /** A null role is PUBLIC. */
 const DATABASE_GRANT = z.object({ role: z.string().nullable(), privilege: z.string() });
@@ -60,10 +61,7 @@ export type DumpRestored = Shape<typeof DUMP_RESTORED>;
 
 export const DUMP_STATUS = z.object({
   configured: z.boolean(),
-  /** From etcd, so every member gives the same answer. */
-  last_success_at: z.string().nullable(),
-  /** Why the last attempt failed. Null if it succeeded. */
-  problem: PROBLEM.nullable(),
+  ...LAST_DUMP.shape,
   next_run: z.string().nullable(),
 });
 export type DumpStatus = Shape<typeof DUMP_STATUS>;

@@ -19,6 +19,7 @@ import { FEATURE_HOST_CONDITIONS } from './conditions/feature-host.ts';
 import { FEED_CONDITIONS } from './conditions/feeds.ts';
 import { HOLDER_CONDITIONS } from './conditions/holders.ts';
 import { GROWTH_CONDITIONS } from './conditions/growth.ts';
+import { DUMP_CONDITIONS } from './conditions/dumps.ts';
 import { IMPORT_CONDITIONS } from './conditions/imports.ts';
 import { INTEGRITY_CONDITIONS } from './conditions/integrity.ts';
 import { NAME_CONDITIONS } from './conditions/isolation.ts';
@@ -85,6 +86,7 @@ const DECLARED = {
   ...HOLDER_CONDITIONS,
   ...FEATURE_HOST_CONDITIONS,
   ...BACKUP_CONDITIONS,
+  ...DUMP_CONDITIONS,
   ...PACKAGE_CONDITIONS,
   ...WINDOW_CONDITIONS,
   ...FAILOVER_DIFFERENCE_CONDITIONS,

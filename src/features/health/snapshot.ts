@@ -15,6 +15,7 @@ import type { RoutingStatus } from '../routing/status.ts';
 import type { EtcdHealth } from './etcd/etcd-health.ts';
 import type { FailingChannel } from './facts/failing-channel.ts';
 import type { Inspection, Roster, UnmanagedPrimary, VirtualIpFacts } from './facts/inspection.ts';
+import type { LastDump } from './facts/last-dump.ts';
 import type { MemberFacts } from './facts/member-facts.ts';
 import type { ServedCertificate } from './facts/served-certificate.ts';
 import type { Thresholds } from './thresholds.ts';
@@ -52,6 +53,8 @@ export interface Snapshot {
   readonly backup?: BackupStatus | 'off' | undefined;
   /** How long the observer has known that backups are turned on. */
   readonly backupsOnForMs?: number | undefined;
+  /** As `last_dump` in the leader's inspection. */
+  readonly lastDump?: LastDump | undefined;
   readonly unmanagedPrimaries?: readonly UnmanagedPrimary[] | undefined;
   /** `kornakctl setup` manages the cluster, and overwrites the files on its hosts. */
   readonly isFromSetup?: boolean | undefined;

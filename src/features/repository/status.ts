@@ -177,6 +177,8 @@ const REPOSITORY_STATUS = z.object({
   running: z.object({ kind: z.string(), member: z.string(), task: z.string() }).nullable(),
   /** The next run of each schedule that is on: full, diff, incr, verify or drill. */
   next_runs: z.record(z.string(), z.string()),
+  /** The first scheduled time for a full backup after the newest usable one. */
+  full_due_at: z.string().optional(),
   /** Where the repository is, also while it cannot be read. */
   location: z.string().optional(),
   suspension: SUSPENSION.optional(),

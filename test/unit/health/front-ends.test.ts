@@ -37,7 +37,13 @@ function alertsOn(self: MemberSnapshot, full: Snapshot, change: Change): readonl
     ...(typeof self.virtualIp?.error === 'string' && { virtualIp }),
   }));
   const history = { ...NO_HISTORY, ...change.history };
-  const ofLeader = self.name === 'a' && { etcd, certificates, backup, failingChannels: full.failingChannels };
+  const ofLeader = self.name === 'a' && {
+    etcd,
+    certificates,
+    backup,
+    failingChannels: full.failingChannels,
+    lastDump: full.lastDump,
+  };
   return verdictOf({
     cluster,
     nowMs,

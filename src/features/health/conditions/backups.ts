@@ -12,6 +12,7 @@ import type { Snapshot } from '../snapshot.ts';
 import type { MemberState } from '../topology.ts';
 
 const { archiveHeld, archivingFails, corrupt, noBackup, pageErrors, retentionOverdue, walMissing } = BACKUP_ERRORS;
+const FULL_BACKUP_GRACE_MS = 86_400_000;
 const OVERDUE_MS = 7 * 86_400_000;
 const BACKUP = {
   about: 'cluster',
@@ -109,6 +110,14 @@ export const BACKUP_CONDITIONS = {
     ids: ['backup-problem', 'backup-old'],
     hint: 'run "kornakctl backup status", then take a backup',
     detect: ofBackups(tooOld),
+  },
+  full_backup_missed: {
+    ...BACKUP,
+    title: 'scheduled full backup missed',
+    severity: 'warning',
+    heldWith: 'backup_too_old',
+    hint: 'run "kornakctl backup create --type full", which shows the error if it fails again',
+    detect: ofBackups(missedFullBackup),
   },
   backup_stalled: {
     ...BACKUP,
@@ -348,6 +357,21 @@ function tooOld(status: BackupStatus, snapshot: Snapshot, repo: RepositoryName, 
       evidence: [`it finished at ${backup.finished_at}`, `kornak.${setting} is ${durationText(backupAgeMs)}`],
       fix: 'Take a backup now, and check the backup schedule.',
       commands: [backupCommand(snapshot.cluster, repo, 'create')],
+    },
+  ];
+}
+
+/** Smaller backups that succeed hide this from `backup_too_old`. Without them, that condition reports it. */
+function missedFullBackup(status: BackupStatus, { nowMs, cluster }: Snapshot, repo: RepositoryName): Found | undefined {
+  const { full_due_at: dueAt, last_backup: last, listing } = status;
+  if (listing === null) return undefined;
+  if (dueAt === undefined || last === null || last.type === 'full') return [];
+  const dueMs = Date.parse(dueAt);
+  if (Date.parse(last.finished_at) < dueMs || nowMs < dueMs + FULL_BACKUP_GRACE_MS) return [];
+  return [
+    {
+      summary: `no full backup has been taken since one was due at ${dueAt}, so old backups do not expire`,
+      commands: [backupCommand(cluster, repo, 'create', '--type', 'full')],
     },
   ];
 }

@@ -4,6 +4,7 @@ import { endpointsOf, type Shape } from '../../../client/endpoint.ts';
 import { UNLOGGED_TABLES } from '../../../client/operations/survival.ts';
 import { FAILING_CHANNEL } from './failing-channel.ts';
 import { CHECKSUM_RECORD } from '../../checksums/record.ts';
+import { LAST_DUMP } from './last-dump.ts';
 import { LOGIN_FACTS } from './logins.ts';
 import { MEMBER_FACTS } from './member-facts.ts';
 import { SET_ASIDE_COPY } from './set-aside.ts';
@@ -130,6 +131,8 @@ const INSPECTION = z.object({
   inspection_copy: z.string().nullable(),
   /** The checksum passes of all members. */
   checksums: z.array(CHECKSUM_RECORD).optional(),
+  /** Only on the leader. Without a schedule, it is empty. */
+  last_dump: LAST_DUMP.optional(),
   set_aside: z.array(SET_ASIDE_COPY).optional(),
   /** In the data directory. */
   unreadable_files: z.array(z.string()).optional(),

@@ -10,6 +10,7 @@ import { recordField } from '../../../core/layout/fields.ts';
 import { deadlineIn, within } from '../../../system/deadline.ts';
 import { isFirewallMissing } from '../../../system/firewall-probe.ts';
 import { exists } from '../../../system/write-file.ts';
+import { lastScheduledDump } from '../../health/facts/last-dump.ts';
 import { checksumRecords } from '../../checksums/record.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { alteredSettings } from '../../health/facts/altered-settings.ts';
@@ -94,6 +95,7 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
     virtual_ip: virtualIp,
     inspection_copy: copy ?? null,
     checksums: checksumRecords(context),
+    last_dump: lastScheduledDump(context),
     set_aside: await setAside,
     unreadable_files: (await inaccessible)?.unreadable,
     unwritable_directories: (await inaccessible)?.unwritable,
