@@ -100,7 +100,7 @@ export const IMPORT_ERRORS = {
   outdated: defineError({
     code: 'KN0389',
     message: 'database "{database}" was imported, but may lack commits, because {reason}',
-    hint: 'the copy is kept, but do not move the application to it; stop every writer at the source, run "kornakctl psql -c {drop}", and import again, or use --follow. For a rehearsal, add --allow-writes',
+    hint: 'the copy is kept, but do not move the application to it; stop every writer at the source, run "kornakctl psql -c {drop}", import again, and restore the access of its users with "kornakctl user access". For a rehearsal, add --allow-writes',
   }),
   generatedDiffers: defineError({
     code: 'KN0382',
