@@ -2,6 +2,7 @@
 import { lagLimit, type Query, tagsMatch } from '../http/query.ts';
 import { isServingPrimary, leaderPosition, type Situation } from './situation.ts';
 import { needsReindex } from '../../core/model/fitness.ts';
+import { UPGRADE } from '../../core/model/restore.ts';
 
 /** The status of the health check at `path`. HAProxy takes 404 to mean: keep the sessions, but send no new ones. */
 export function healthStatus(path: string, query: Query, situation: Situation | undefined): 200 | 404 | 503 {
@@ -77,8 +78,15 @@ function isReplica(situation: Situation, query: Query): boolean {
   const { role, state, observation, leads, isStandbyCluster, replicationState } = situation;
   if (role !== 'replica' || state !== 'running' || (leads && isStandbyCluster)) return false;
   if (observation.self.tags['noloadbalance'] || needsReindex({ kornak: observation.postgres.fitness })) return false;
+  if (isBeingUpgraded(situation)) return false;
   const wanted = query.values.get('replication_state');
   return (wanted === undefined || wanted === replicationState) && !isLagging(situation, query);
+}
+
+/** The request of a major upgrade stays until the replicas have replayed the rebuild of the indexes, which give wrong answers before that. */
+function isBeingUpgraded({ view }: Situation): boolean {
+  const run = view?.restore?.value?.run;
+  return run?.kind === UPGRADE && run.phase === 'starting';
 }
 
 /** Whether the lag exceeds the `lag` parameter. */

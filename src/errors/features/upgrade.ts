@@ -123,7 +123,7 @@ export const UPGRADE_ERRORS = {
   unfinished: defineError({
     code: 'KN0293',
     message: 'the cluster runs PostgreSQL {version}, but these steps of the upgrade failed: {steps}',
-    hint: 'correct what the result lists. Then run "kornakctl upgrade --resume", which rebuilds any index that is left',
+    hint: 'do what the result says. Then run "kornakctl upgrade --resume", which checks the indexes again, and rebuilds those that need no lock',
   }),
   declinedInSetup: defineError({
     code: 'KN0294',

@@ -15,10 +15,7 @@ export async function majorUpgrade(runner: StepRunner, { to, flags }: Step & { k
     ...flags,
     ...(spec.postgres.allowsUnknownVersion ? ['--allow-unknown-version'] : []),
   ];
-  const plan = (await upgrade(runner, [...args, '--rehearse']))
-    .split('\n')
-    .filter((line) => !line.startsWith('Dry run'));
-  show?.(plan.join('\n'));
+  show?.((await checkedPlan(runner, args)).replace(/\nDry run.*$/, ''));
   if ((await confirm?.(`Stop cluster ${spec.name}, and upgrade it?`)) === false)
     throw new Refusal(UPGRADE_ERRORS.declinedInSetup({ version: to }));
   // The command prints its plan again before the result.
@@ -27,11 +24,25 @@ export async function majorUpgrade(runner: StepRunner, { to, flags }: Step & { k
   show?.(lines.slice(Math.max(result, 0)).join('\n'));
 }
 
-/** A refusal lists every problem, and success what is left to do, so neither is shortened. */
+/** The rehearsal can fail for reasons that do not concern the upgrade, such as a table that is locked. A failed check also fails without it. */
+async function checkedPlan(runner: StepRunner, args: readonly string[]): Promise<string> {
+  const rehearsal = await tryUpgrade(runner, [...args, '--rehearse']);
+  if (rehearsal.isOk) return rehearsal.output;
+  const plan = await upgrade(runner, [...args, '--dry-run']);
+  runner.context.warn(`The checks passed, but the rehearsal that estimates the downtime failed:\n${rehearsal.output}`);
+  return plan;
+}
+
 async function upgrade(runner: StepRunner, args: readonly string[]): Promise<string> {
+  const { isOk, output } = await tryUpgrade(runner, args);
+  return isOk ? output : runner.fail(output);
+}
+
+/** A refusal lists every problem, and success what is left to do, so neither is shortened. */
+async function tryUpgrade(runner: StepRunner, args: readonly string[]): Promise<{ isOk: boolean; output: string }> {
   const { isOk, stdout, why } = await runner.try(
     `{ errors=$(${kornakctl('upgrade', ...args)} 2>&1 >&3) || { echo "$errors"; exit 1; }; } 3>&1`,
     UPGRADE_MS,
   );
-  return isOk ? stdout.trim() : runner.fail(stdout.trim() || why);
+  return { isOk, output: stdout.trim() || why };
 }

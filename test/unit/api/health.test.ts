@@ -198,3 +198,12 @@ test('liveness follows the last cycle: ttl on a primary, twice that elsewhere', 
   expect(isAlive(undefined, 59_999, 0)).toBe(true);
   expect(isAlive(undefined, 60_000, 0)).toBe(false);
 });
+
+test.each([
+  ['preparing', 200],
+  ['starting', 503],
+])('while a major upgrade is %s, a replica answers /replica with %d', (phase, expected) => {
+  const run = { kind: 'upgrade', id: '1', member: 'postgresql0', phase };
+  const view = aView({ ...TWO, 'kornak/restore': JSON.stringify({ version: 1, run }) });
+  expect(status('/replica', { ...REPLICA, view })).toBe(expected);
+});

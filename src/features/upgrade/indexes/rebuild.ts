@@ -43,6 +43,8 @@ const RECORD = z.object({
   system_id: z.string(),
   changes: TEXT_CHANGES,
   since: BOUNDARY.optional(),
+  /** The rebuild was planned for before the start, so it includes the exclusion constraints. */
+  is_first: z.boolean().optional(),
 });
 const SESSION = 'Kornak reindex';
 /** Of a function, a table or another object. */
@@ -74,8 +76,9 @@ export async function recordChanges(
   { context }: UpgradingMember,
   systemId: string,
   changes: TextChanges,
+  isFirst: boolean,
 ): Promise<void> {
-  await context.keys.update(KEY, () => ({ version: 1, system_id: systemId, changes }));
+  await context.keys.update(KEY, () => ({ version: 1, system_id: systemId, changes, is_first: isFirst }));
 }
 
 export function resumedEarly(reasons: readonly string[]): readonly string[] {
@@ -90,10 +93,12 @@ export class IndexRebuild {
   readonly #local: UpgradingMember;
   readonly #changes: TextChanges;
   readonly #since: Boundary;
+  readonly #isFirst: boolean;
   readonly #failures: string[] = [];
   #rebuilt = 0;
 
-  private constructor(local: UpgradingMember, changes: TextChanges, since: Boundary) {
+  private constructor(local: UpgradingMember, changes: TextChanges, since: Boundary, isFirst: boolean) {
+    this.#isFirst = isFirst;
     this.#local = local;
     this.#changes = changes;
     this.#since = since;
@@ -110,7 +115,7 @@ export class IndexRebuild {
     if (record === undefined || record.system_id !== systemId) return undefined;
     const since = record.since ?? (await connect('template1', boundaryNow));
     await keys.update(KEY, () => ({ ...record, since }));
-    return new IndexRebuild(local, record.changes, since);
+    return new IndexRebuild(local, record.changes, since, record.is_first === true);
   }
 
   left(connect = memberSessions(this.#local)): Promise<readonly Affected[]> {
@@ -145,7 +150,8 @@ export class IndexRebuild {
       ...listed('Warning: these may give wrong answers until you act:', lines),
       ...listed('After that, record the new collation versions:', await this.#refreshVersions(left)),
     ];
-    return { notes, isComplete: this.#failures.length === 0 && !left.some(needsConcurrentWork) };
+    const isAnyLeft = left.some(needsConcurrentWork) || rebuildOrder(left, this.#isFirst).length > 0;
+    return { notes, isComplete: this.#failures.length === 0 && !isAnyLeft };
   }
 
   #count(): readonly string[] {

@@ -1,5 +1,5 @@
 // What follows the start of the new version. Clients are served again, so a step that fails is reported, and the others still run.
-import { followsLeader, isRunningPrimary } from '../../../client/members/roles.ts';
+import { isRunningPrimary } from '../../../client/members/roles.ts';
 import type { RunningOperation } from '../../../client/record/operation.ts';
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import { oneCopyNote } from '../../../core/explain/without-standby.ts';
@@ -23,6 +23,7 @@ import { IndexRebuild } from '../indexes/rebuild.ts';
 import { type Journal, readJournal, type UpgradingMember } from '../journal.ts';
 import { stopOf } from '../participant.ts';
 import type { UpgradeOutcome } from '../protocol.ts';
+import { awaitReplay, awaitStreaming } from './replicas.ts';
 import { withNamedWaits } from './waits.ts';
 
 const POLL_MS = 25;
@@ -103,7 +104,11 @@ async function lastSteps(
     const hold = holdFor('replica rebuild');
     // The new version has no backup until one of these steps starts one.
     await operation.save({ hold: { ...hold, alerts: [...hold.alerts, 'backup_too_old'] } });
-    await attempt('waiting for the replicas', () => awaitReplicas(local, linked, progress));
+    await attempt('waiting for the replicas', async () => [
+      ...(await awaitStreaming(local, linked, progress)),
+      ...(await awaitReplay(local, linked, progress)),
+    ]);
+    // This also returns the replicas to the read port.
     await stopOf(local, journal.id).release();
     await closeWorkshop(local);
     await attempt("hiding PgBouncer's lookup function from dumps", () => setLookupHidden(local, true).then(() => []));
@@ -129,24 +134,6 @@ async function lastSteps(
   if (from.major < KEEPS_LOGICAL_SINCE)
     await attempt('listing the disabled subscriptions', () => subscriptionNotes(local));
   return { outcome: 'upgraded', version: to.major, notes, failed_steps: failed };
-}
-
-async function awaitReplicas(
-  { context, signal }: UpgradingMember,
-  linked: readonly string[],
-  progress: RunningOperation['progress'],
-): Promise<readonly string[]> {
-  const late = (): readonly string[] =>
-    (context.cluster().view?.members ?? [])
-      .filter(({ name, data }) => linked.includes(name) && !followsLeader(data))
-      .map(({ name }) => name);
-  const look = (): true | undefined => {
-    if (late().length === 0) return true;
-    progress({ phase: 'starting the replicas', waiting_for: `${late().join(', ')} to stream` });
-    return undefined;
-  };
-  await poll(look, POLL_MS, deadlineIn(context.clock, WAIT_MS, signal));
-  return late().map((name) => `${name} does not stream yet. See "kornakctl explain".`);
 }
 
 /** PostgreSQL 18 keeps most statistics, and the first stages would replace them with worse ones. */

@@ -136,7 +136,8 @@ export class Run {
     await workshop.initdb(next, places.newDir, walHome && placesOf(walHome, to).newDir);
     const { systemId } = await controlOf(next, places.newDir);
     const journal = { ...opened, to: { ...opened.to, system_id: systemId } };
-    if (this.#parts.changes !== undefined) await recordChanges(old, systemId, this.#parts.changes);
+    const { changes, plan } = this.#parts;
+    if (changes !== undefined) await recordChanges(old, systemId, changes, plan.reindex_ms !== undefined);
     await warmUp(old);
     await setLookupHidden(old, false);
     await this.#checkpoint();
