@@ -162,8 +162,10 @@ export function assertKeepsPassphrase(
  */
 export function assertAddedBucketIsDecided(spec: ClusterSpec, hosts: readonly LeavingHost[], secrets: Secrets): void {
   const { backup, adopt, rebuild } = spec;
-  if (adopt !== undefined || rebuild !== undefined || booleanFromWord(backup?.['read_only']) === true) return;
   const nodes = hosts.filter(({ roles, facts }) => roles.includes('database') && memberConfig(facts) !== undefined);
+  // The records of an adoption and a rebuild stay after those have ended.
+  const isArriving = rebuild?.isRestored === false || ((adopt ?? rebuild) !== undefined && nodes.length === 0);
+  if (isArriving || booleanFromWord(backup?.['read_only']) === true) return;
   const isAdded = (path: Path): boolean =>
     nodes.length === 0
       ? DEFAULTS.parse(secrets.get(DEFAULTS_FILE))?.began_without_bucket === true

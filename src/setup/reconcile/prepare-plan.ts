@@ -141,7 +141,7 @@ async function survey(
   const added = newClusterSecrets(written, [...hosts, ...leaving], stored);
   const spec = withImpliedProtection(written, [...hosts, ...leaving], new Map([...stored, ...added]));
   assertKeepsPassphrase(spec, hosts, stored);
-  assertAddedBucketIsDecided(spec, hosts, stored);
+  if (options.rebuild === undefined) assertAddedBucketIsDecided(spec, hosts, stored);
   assertFirewallFollowsHba(spec);
   const observer = { ...given, spec };
   checkRecovery([...hosts, ...leaving]);

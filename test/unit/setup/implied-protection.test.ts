@@ -202,6 +202,12 @@ describe('a bucket that is added later', () => {
     else result.not.toThrow();
   });
 
+  test('is refused in a cluster that was adopted or rebuilt earlier', () => {
+    const adopted = fileWith(`backup: {${BUCKET}}\nadopt: {system_identifier: '7431234567890123456'}`);
+    for (const file of [adopted, { ...SILENT, rebuild: { ...REBUILD, isRestored: true } }])
+      expect(check(file, running(fileWith('')).hosts, USED)).toThrow('unencrypted');
+  });
+
   test('is refused by "setup render", but not in a rebuild or with a generated passphrase', () => {
     const after = (first: ClusterSpec): Secrets => new Map([...resolve(first, []).secrets, ...USED]);
     expect(check(SILENT, [], after(fileWith('')))).toThrow('unencrypted');
