@@ -67,10 +67,10 @@ async function createRolesAndRunProgram(context: JobContext, written: WrittenCon
 
 async function initdb(context: JobContext, hasConfiguredHba: boolean): Promise<void> {
   const { options } = context;
-  const auth = hasConfiguredHba ? [] : authOptions(options.initdbOptions, options, userInfo().username);
-  // As in Patroni, bootstrap.pg_hba adds to initdb's lines, and such a file relies on them.
-  if (auth === undefined && (options.bootstrapPgHba ?? []).length === 0)
-    throw new JobFailure(POSTGRES_ERRORS.onlyTrustWorks());
+  // As in Patroni, bootstrap.pg_hba follows initdb's lines. Without a password, stricter lines would hide the file's own.
+  const keepsTrust = options.superuser.password === undefined && (options.bootstrapPgHba ?? []).length > 0;
+  const auth = hasConfiguredHba || keepsTrust ? [] : authOptions(options.initdbOptions, options, userInfo().username);
+  if (auth === undefined) throw new JobFailure(POSTGRES_ERRORS.onlyTrustWorks());
   await createDataDirectory(options);
   await clearStaleDirectories(context, walDirectory(options.initdbOptions));
   context.progress('running initdb');
@@ -78,7 +78,7 @@ async function initdb(context: JobContext, hasConfiguredHba: boolean): Promise<v
   const passwordFile = join(options.stateDir, 'initdb-password');
   const args = [
     ...withChecksums(options.initdbOptions, context.binaries.majorVersion),
-    ...(auth ?? []),
+    ...auth,
     `--username=${username}`,
     `--pgdata=${options.dataDir}`,
   ];
