@@ -208,7 +208,7 @@ export async function runDoctor(
   for (let attempt = 1; ; attempt += 1) {
     const result = await shellFor(node).run(`${kornakctl('doctor')} 2>&1`, DOCTOR.timeoutMs);
     if (result.kind !== 'exited') throw new KornakError(accessProblem(node, result));
-    if (result.code === 0 || !hasChanged || attempt === DOCTOR.attempts) {
+    if (isSettled(result) || !hasChanged || attempt === DOCTOR.attempts) {
       terminal.out(`\n${result.stdout.trimEnd()}`);
       if (result.code !== 0)
         terminal.out(
@@ -218,4 +218,14 @@ export async function runDoctor(
     }
     await terminal.sleep(DOCTOR.pauseMs);
   }
+}
+
+/** Waiting does not end a known fault, which every distribution's PgBouncer has. */
+function isSettled({ code, stdout }: { readonly code: number | undefined; readonly stdout: string }): boolean {
+  return (
+    code === 0 ||
+    (code === DOCTOR.warningExitCode &&
+      /^WARNING known_fault:/m.test(stdout) &&
+      !/^WARNING (?!known_fault:)/m.test(stdout))
+  );
 }
