@@ -97,7 +97,7 @@ test('a node whose etcd has lost the cluster is preferred to one that cannot rea
   expect(await run('ctl pause')).toMatchObject({ code: 0, stdout: 'pg2\n' });
 });
 
-test('a node with an older release is told to exit with 1 after a refusal', async () => {
+test('a node with an older release gets the option to exit with 1 after a refusal', async () => {
   await run('ctl pause');
   expect(read('pg1/starts')).toContain('--strict-exit pause');
 });

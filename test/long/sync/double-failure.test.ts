@@ -4,7 +4,7 @@ import { ownCluster, START_MS_MAX, startMembers, startWriter } from '../../suppo
 import { type TestMember, until } from '../../support/kornak-cluster.ts';
 import { LOST_COMMIT } from '../../support/violations.ts';
 
-test('the survivor waits for either member to return, or for an operator who was told of the risk', async () => {
+test('the survivor waits for either member to return, or for an operator who has been warned of the risk', async () => {
   const dcs = { loop_wait: 2, synchronous_mode: 'quorum', kornak: { require_standby: true } };
   const cluster = await ownCluster({ members: ['a', 'b', 'c'], dcs });
   await startMembers(cluster);

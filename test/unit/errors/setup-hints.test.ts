@@ -12,7 +12,7 @@ const templates = ERROR_AREAS.flatMap(({ errors }) => Object.values(errors).map(
 const BY_HAND = /edit-config|kornak\.(backup|alerts|dashboard)|apt-get|tls init|(haproxy|pgbouncer) generate|forget/;
 /** Setup leaves these settings alone, or the error cannot occur in what it installs. */
 const ALSO_RIGHT = new Set(
-  'KN0132 KN0146 KN0301 KN0420 KN0452 KN0868 KN0914 KN3106 KN4601 KN6003 KN6004 KN8107 KN8404 KN8502'.split(' '),
+  'KN0132 KN0146 KN0301 KN0420 KN0452 KN0868 KN0914 KN3106 KN4601 KN6003 KN6004 KN7106 KN8107 KN8404 KN8502'.split(' '),
 );
 
 test('a hint that advises a change by hand has a version for setup', () => {

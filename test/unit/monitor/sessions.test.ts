@@ -118,10 +118,11 @@ it('shows the queries of all sessions to operators only', () => {
 
 it('shows the queries of a lock wait to a viewer without their values', () => {
   const waiter = { ...row(1), mode: 'ShareLock', target: 'transactionid 7' };
-  const shown = (role: 'viewer' | 'operator') =>
-    statsTable('locks', { waiting_count: 1, rows: [waiter] }, role).rows[0];
-  expect(shown('operator')).toContain(waiter.query);
-  expect(shown('viewer')).toContain('select * from orders where email = ?');
+  const shown = (role: 'viewer' | 'operator', parsed: 'first' | 'none') =>
+    statsTable('locks', { waiting_count: 1, rows: [{ ...waiter, parsed }] }, role).rows[0];
+  expect(shown('operator', 'none')).toContain(waiter.query);
+  expect(shown('viewer', 'first')).toContain('select * from orders where email = ?');
+  expect(shown('viewer', 'none')).toContain('SELECT');
 });
 
 it.each(['end', 'cancel', 'end --force'])('"%s --dry-run" sends no signal', async (action) => {

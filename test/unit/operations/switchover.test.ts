@@ -167,8 +167,8 @@ describe('a manual failover to pg2', () => {
   test.each<[string, Record<string, string>, number]>([
     ['the other quorum standby is gone', {}, 1],
     ['the other quorum standby is ahead', { 'members/pg3': at(200) }, 1],
-    ['the other quorum standby is not ahead', { 'members/pg3': at(100) }, 0],
-    ['the leader can hand over', { leader: 'pg1' }, 0],
+    ['the other quorum standby is not ahead by its key, which may be stale', { 'members/pg3': at(100) }, 1],
+    ['the lock still names a leader, which may be dead', { leader: 'pg1' }, 1],
     ['it is the only standby that commits waited for', { sync: '{"leader":"pg1","sync_standby":"pg2"}' }, 0],
   ])('if %s', (_, keys, count) => {
     const { view } = readingOf({ ...QUORUM, 'members/pg2': at(100), ...keys });

@@ -125,7 +125,7 @@ describe('a plan for a running cluster', () => {
 
   it('turns synchronous replication on when a single node gets replicas', () => {
     expect(planLines(planFor(THREE, running(specOf([1]), THREE)), false).join('\n')).toMatch(
-      /^ *\+synchronous_mode: true$/m,
+      /^ *\+synchronous_mode: quorum$/m,
     );
   });
 
