@@ -61,7 +61,12 @@ async function checkRestoreWarnings({ lab: { server }, model, backedUp }: Trial)
   const update = (change: Partial<CopyState>): Promise<void> => Promise.resolve(void Object.assign(state, change));
   try {
     const copy = await prepareCopy(host, { state: () => state, update, progress: () => undefined });
-    const { notes } = await readPasswords(copy.server, await readView(host), `${server.dir}/no-endpoints.json`);
+    const { notes } = await readPasswords(
+      copy.server,
+      await readView(host),
+      undefined,
+      `${server.dir}/no-endpoints.json`,
+    );
     const named = backedUp.logins.filter(({ name }) => notes.join().includes(`"${name}"`));
     const current = new Set(model.logins.map(({ password }) => password));
     expect(named).toEqual(backedUp.logins.filter(({ password }) => !current.has(password)));

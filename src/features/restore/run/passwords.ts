@@ -2,7 +2,7 @@
 // data gets the primary's logins. Without a primary, and for an undo, only the users of the cluster file keep their passwords.
 import { readEndpoints } from '../../../client/connect/endpoints.ts';
 import { PROBE_NAME } from '../../../config/features/probe.ts';
-import { firstFew, namesText } from '../../../core/basics/first-few.ts';
+import { namesText } from '../../../core/basics/first-few.ts';
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import type { CopyServer } from '../../copies/copy-server.ts';
@@ -14,7 +14,7 @@ import { remotePrimary } from '../primary-sql.ts';
 import type { Passwords } from '../records.ts';
 import type { RestoreRequest } from '../request.ts';
 import { canLogIn, type Role, ROLE_STATE, roleStateOf } from './role-state.ts';
-import { setPassword, type Sides, updateRole, withholdAccess } from './withheld-access.ts';
+import { type Difference, setPassword, type Sides, updateRole, withholdAccess } from './withheld-access.ts';
 
 const SQL_MS = 10_000;
 const PLAN_MS = 5_000;
@@ -39,6 +39,7 @@ export async function loginNotes(
   local: Instance,
   view: ClusterView,
   { revive = [] }: RestoreRequest,
+  endpointsFile?: string,
 ): Promise<readonly string[]> {
   const primary = remotePrimary(local, view) ?? local.member;
   const [row] = await primary.sql({ timeoutMs: PLAN_MS }, (query) => query(LOGINS)).catch(() => []);
@@ -46,11 +47,15 @@ export async function loginNotes(
     return ['The primary cannot be asked who has access now, so dropped logins and earlier passwords may work again.'];
   const own = ownRoles(local);
   const logins = row['names'].map(String).filter((name) => !own.includes(name) && !revive.includes(name));
+  const endpoints = await readEndpoints(local.context.scope, endpointsFile).catch(() => undefined);
   return [
-    ...note('These logins keep their current passwords, and get no lost role or database back', logins),
-    'A login that was dropped or disabled since the target stays out. The users of the cluster file get their access of the target.',
+    ...note('These logins keep their current passwords, and what was revoked from them stays revoked', logins),
+    'A login that was dropped or disabled since the target stays out.',
+    endpoints === undefined
+      ? 'This member knows no cluster file, so the restore does not undo a REVOKE of a role or of CONNECT, or a DROP ROLE, even for your application.'
+      : 'The users of the cluster file get their access of the target.',
     ...(revive.length === 0
-      ? ['To give another role its login, password and access of the target, add --revive ROLE.']
+      ? ['To give a role its login, password and access of the target, add --revive ROLE.']
       : note('These roles get their login, password and access of the target', revive)),
   ];
 }
@@ -138,17 +143,13 @@ function fileUsers({ restored, current, revived, managed }: Sides): Required<Pic
 }
 
 function keepAll(sides: Sides): Passwords {
-  const { restored, current, managed } = sides;
+  const { managed } = sides;
   const { kept, notes } = fileUsers(sides);
-  const { statements, withheld } = withholdAccess(sides);
+  const { statements, withheld, spared, dropped } = withholdAccess(sides);
   const changed = restoredWhere(
     sides,
     (role, now) => canLogIn(role) && !managed.has(role.name) && now !== undefined && now.verifier !== role.verifier,
   );
-  const gone = restored.databases.filter(
-    ({ oid, name }) => !current.databases.some((each) => each.oid === oid || each.name === name),
-  );
-  const lines = withheld.map(({ role, what, undo }) => `  ${JSON.stringify(role)} ${what}: ${undo};`);
   return {
     kept,
     statements,
@@ -160,18 +161,23 @@ function keepAll(sides: Sides): Passwords {
         restoredWhere(sides, (role, now) => canLogIn(role) && managed.has(role.name) && now === undefined),
         'Drop those that must have no access.',
       ),
-      ...note(
-        'These dropped databases are back, with CONNECT as at the target',
-        gone.map(({ name }) => name),
+      ...note('These dropped databases are back, with CONNECT as at the target', dropped),
+      ...listing(
+        'Warning: these memberships are back, although the primary lacked them. Each statement removes one:',
+        spared,
       ),
-      ...(lines.length === 0
-        ? []
-        : [
-            'Warning: this access was taken away after the target, and is not restored. Each statement gives it back:',
-            ...firstFew(lines, NAMES_MAX),
-          ]),
+      ...listing(
+        'Warning: this access was taken away after the target, and is not restored. Each statement gives it back:',
+        withheld,
+      ),
     ],
   };
+}
+
+/** The list is not shortened, because nothing else records these statements. */
+function listing(heading: string, differences: readonly Difference[]): readonly string[] {
+  const lines = differences.map(({ role, what, undo }) => `  ${JSON.stringify(role)} ${what}: ${undo};`);
+  return lines.length === 0 ? [] : [heading, ...lines];
 }
 
 function keepFileUsers(sides: Sides): Passwords {

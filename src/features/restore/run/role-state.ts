@@ -39,7 +39,12 @@ const DATABASE = z.object({
   /** The roles that have CONNECT, and that can log in or have a password. */
   users: z.array(z.string()),
 });
-const STATE = z.object({ roles: z.array(ROLE), memberships: z.array(MEMBERSHIP), databases: z.array(DATABASE) });
+const STATE = z.object({
+  major: z.number(),
+  roles: z.array(ROLE),
+  memberships: z.array(MEMBERSHIP),
+  databases: z.array(DATABASE),
+});
 
 export type Role = z.output<typeof ROLE>;
 export type Membership = z.output<typeof MEMBERSHIP>;
@@ -63,7 +68,8 @@ const DATABASES = `SELECT oid::text, datname AS name, pg_get_userbyid(datdba) AS
   FROM pg_database d WHERE datconnlimit <> -2 ORDER BY datname`;
 
 export const ROLE_STATE = `SELECT pg_last_wal_replay_lsn()::text AS lsn, pg_is_in_recovery() AS replica,
-  json_build_object('roles', ${jsonRows(ROLES)}, 'memberships', ${jsonRows(MEMBERSHIPS)}, 'databases', ${jsonRows(DATABASES)})::text AS state`;
+  json_build_object('major', current_setting('server_version_num')::int / 10000,
+    'roles', ${jsonRows(ROLES)}, 'memberships', ${jsonRows(MEMBERSHIPS)}, 'databases', ${jsonRows(DATABASES)})::text AS state`;
 
 export function roleStateOf(row: Readonly<Record<string, unknown>>): RoleState {
   return STATE.parse(JSON.parse(String(row['state'])));

@@ -1,6 +1,6 @@
 // Decides which access of the target a restore in place does not bring back, because the primary has taken it away since. Pure.
 import { identifier, literal } from '../../../core/model/sql-quote.ts';
-import { type GroupAccess, groupOf, GROUPS } from '../../admin/roles/groups.ts';
+import { type GroupAccess, groupName, groupOf, GROUPS } from '../../admin/roles/groups.ts';
 import { groupedBy } from '../../import/lists.ts';
 import { ATTRIBUTES, canLogIn, type Database, type Membership, type Role, type RoleState } from './role-state.ts';
 
@@ -13,17 +13,24 @@ export interface Sides {
   readonly managed: ReadonlySet<string>;
 }
 
-export interface Withheld {
+export interface Difference {
   readonly role: string;
   readonly what: string;
-  /** The statement with which an operator gives it back. */
+  /** The statement with which an operator reverses the decision. */
   readonly undo: string;
 }
 
-export interface AccessChanges {
+interface AccessChanges {
   /** For the promoted copy, in this order. They can be repeated, and contain password verifiers. */
   readonly statements: readonly string[];
-  readonly withheld: readonly Withheld[];
+  readonly withheld: readonly Difference[];
+}
+
+interface Decision extends AccessChanges {
+  /** The memberships that stay although the primary lacks them. */
+  readonly spared: readonly Difference[];
+  /** The restored databases that the primary lacks. */
+  readonly dropped: readonly string[];
 }
 
 interface Named {
@@ -36,40 +43,60 @@ interface Comparison extends Sides {
   readonly now: ReadonlyMap<string, Role>;
   /** What a restored role is on the primary: the role of its name, and the one that it was renamed to. */
   readonly heirsOf: (name: string) => readonly Role[];
+  /** Whether a role of the primary existed at the target, under this name or another. */
+  readonly existed: (role: Role) => boolean;
   readonly liveDatabase: (name: string) => Database | undefined;
 }
 
 const OPTIONS = ['ADMIN', 'INHERIT', 'SET'] as const;
 
-export function withholdAccess(sides: Sides): AccessChanges {
+export function withholdAccess(sides: Sides): Decision {
   const { restored, current } = sides;
-  const databasesFor = counterparts(restored.databases, current.databases);
+  const heirsOf = counterparts(restored.roles, current.roles);
+  const heirs = new Set(restored.roles.flatMap(({ name }) => heirsOf(name)));
   const both: Comparison = {
     ...sides,
     past: byName(restored.roles),
     now: byName(current.roles),
-    heirsOf: counterparts(restored.roles, current.roles),
-    liveDatabase: (name) => databasesFor(name).at(-1),
+    heirsOf,
+    existed: (role) => heirs.has(role),
+    liveDatabase: liveDatabases(sides),
   };
-  const { kept, ...memberships } = membershipChanges(both);
+  const { kept, spared, ...memberships } = membershipChanges(both);
   const parts = [
     ...restored.roles.flatMap((role) => (sides.revived.has(role.name) ? [] : roleChanges(role, both))),
     memberships,
     ...restored.databases.map((database) => connectChanges(database, kept, both)),
   ];
-  return { statements: parts.flatMap((it) => it.statements), withheld: parts.flatMap((it) => it.withheld) };
+  return {
+    statements: parts.flatMap((it) => it.statements),
+    withheld: parts.flatMap((it) => it.withheld),
+    spared,
+    dropped: restored.databases.map(({ name }) => name).filter((name) => both.liveDatabase(name) === undefined),
+  };
 }
 
 function byName<T extends Named>(items: readonly T[]): ReadonlyMap<string, T> {
   return new Map(items.map((item) => [item.name, item]));
 }
 
-/** Finds the current items with the name, and then with the OID, of a restored one. */
-function counterparts<T extends Named>(restored: readonly T[], current: readonly T[]): (name: string) => readonly T[] {
+/** Finds the current roles with the name, and then with the OID, of a restored one. */
+function counterparts(restored: readonly Role[], current: readonly Role[]): (name: string) => readonly Role[] {
   const past = byName(restored);
   const now = byName(current);
   const byOid = new Map(current.map((item) => [item.oid, item]));
   return (name) => [now.get(name), byOid.get(past.get(name)?.oid ?? '')].filter((item) => item !== undefined);
+}
+
+/**
+ * A database that was created again under its name is another one, whose grants say nothing about the restored one. pg_upgrade
+ * preserves the OIDs of roles, but those of databases only when it upgrades to PostgreSQL 15 or later.
+ */
+function liveDatabases({ restored, current }: Sides): (name: string) => Database | undefined {
+  const key = restored.major < 14 && current.major !== restored.major ? 'name' : 'oid';
+  const past = byName(restored.databases);
+  const now = new Map(current.databases.map((database) => [database[key], database]));
+  return (name) => now.get(past.get(name)?.[key] ?? '');
 }
 
 /**
@@ -147,54 +174,68 @@ function levelOf(role: Role | undefined, { databases }: RoleState): Level | unde
   );
 }
 
-function membershipChanges(both: Comparison): AccessChanges & { readonly kept: readonly Membership[] } {
-  const { restored, current, past, now, heirsOf, revived, managed } = both;
+function membershipChanges(both: Comparison): Omit<Decision, 'dropped'> & { readonly kept: readonly Membership[] } {
+  const { restored, current, past, heirsOf, revived, managed } = both;
   const live = groupedBy(current.memberships, ({ member }) => member);
   const statements: string[] = [];
-  const withheld: Withheld[] = [];
-  const kept = restored.memberships.filter((membership) => {
+  const withheld: Difference[] = [];
+  const spared: Difference[] = [];
+  const reach = reachIn(restored.memberships);
+  const cascading = new Set<string>();
+  const kept = restored.memberships.flatMap((membership): Membership | readonly [] => {
     const { role, member, grantor, options } = membership;
     const isLogin = past.get(member)?.attributes.includes('LOGIN') === true;
     const heirs = heirsOf(member).filter(({ name }) => !isLogin || name === member);
     // A dropped role keeps its memberships, which nobody can use.
-    if (heirs.length === 0 || revived.has(member) || managed.has(member)) return true;
-    if (revived.has(role) && !now.has(role)) return true;
+    if (heirs.length === 0 || isAsAtTarget(membership, both)) return membership;
     const held = heirs.flatMap(({ name }) => live.get(name) ?? []);
     const same = held.filter((each) => heirsOf(role).some(({ name }) => name === each.role));
     const group = identifier(role);
     const user = identifier(member);
+    const by = options.SET === null ? '' : ` GRANTED BY ${identifier(grantor)}`;
     const revoke = (option: string, what: string, clause: string): void => {
-      const by = options.SET === null ? '' : ` GRANTED BY ${identifier(grantor)}`;
+      if (options.SET !== null && options.ADMIN) cascading.add(role);
       statements.push(ifPresent(`REVOKE ${option}${group} FROM ${user}${by} CASCADE`));
       withheld.push({ role: member, what, undo: `GRANT ${group} TO ${user}${clause}` });
     };
     if (same.length > 0) {
-      for (const name of OPTIONS.filter((it) => options[it] && same.every((each) => each.options[it] === false)))
-        revoke(`${name} OPTION FOR `, `has lost ${name} in ${role}`, ` WITH ${name} OPTION`);
-      return true;
+      const lost = OPTIONS.filter((it) => options[it] && same.every((each) => each.options[it] === false));
+      for (const name of lost) revoke(`${name} OPTION FOR `, `has lost ${name} in ${role}`, ` WITH ${name} OPTION`);
+      return withoutOptions(membership, lost);
     }
-    const lower = replacementOf(role, held, both);
-    if (lower === role) return true;
+    const lower = lowerLevel(role, held, both);
+    if (lower === role) return membership;
+    const reason = lower === undefined ? reasonToSpare(membership, held, reach, both) : undefined;
+    if (reason !== undefined) {
+      const undo = `REVOKE ${group} FROM ${user}${by} CASCADE`;
+      spared.push({ role: member, what: `keeps ${role}, because ${reason}`, undo });
+      return membership;
+    }
     revoke('', `is no longer a member of ${role}`, '');
     if (lower !== undefined) statements.push(ifPresent(`GRANT ${identifier(lower)} TO ${user}`));
-    return false;
+    return [];
   });
-  const reach = reachIn(restored.memberships);
   const regained = [...managed, ...revived].flatMap((name) =>
     [...reach(name)].filter((role) => role !== name).map((role) => keepMember(role, name)),
   );
-  return { kept, withheld, statements: statements.length === 0 ? [] : [...statements, ...regained] };
+  const repairs = [...grantAgain(kept.filter(({ role }) => cascading.has(role))), ...regained];
+  return { kept, withheld, spared, statements: statements.length === 0 ? [] : [...statements, ...repairs] };
 }
 
-/**
- * For a membership in one of a database's groups that the primary lacks. A user whose level of access was changed gets the lower of
- * the two. If the groups went with their database, nothing says that the user has lost its access.
- */
-function replacementOf(role: string, held: readonly Membership[], both: Comparison): string | undefined {
-  const { restored, current, past, now, heirsOf, liveDatabase } = both;
+function isAsAtTarget({ role, member }: Membership, { now, revived, managed }: Comparison): boolean {
+  return revived.has(member) || managed.has(member) || (revived.has(role) && !now.has(role));
+}
+
+function withoutOptions(membership: Membership, lost: readonly string[]): Membership {
+  const cleared = Object.fromEntries(lost.map((name) => [name, false]));
+  return { ...membership, options: { ...membership.options, ...cleared } };
+}
+
+/** For a membership in one of a database's groups that the primary lacks. A user whose level was changed gets the lower of the two. */
+function lowerLevel(role: string, held: readonly Membership[], both: Comparison): string | undefined {
+  const { restored, current, past, now } = both;
   const before = levelOf(past.get(role), restored);
   if (before === undefined) return undefined;
-  if (liveDatabase(before.database) === undefined && heirsOf(role).length === 0) return role;
   const rank = (level: Level | undefined): number =>
     level?.database === before.database ? GROUPS.indexOf(level.access) : GROUPS.length;
   const [best] = held
@@ -202,6 +243,48 @@ function replacementOf(role: string, held: readonly Membership[], both: Comparis
     .toSorted((a, b) => a.rank - b.rank);
   if (best === undefined || best.rank === GROUPS.length) return undefined;
   return best.rank <= rank(before) ? role : best.name;
+}
+
+/** Why a membership that the primary lacks need not mean that the member has lost its access. */
+function reasonToSpare(
+  { role, member }: Membership,
+  held: readonly Membership[],
+  reach: (name: string) => ReadonlySet<string>,
+  { restored, past, now, heirsOf, existed, liveDatabase }: Comparison,
+): string | undefined {
+  const level = levelOf(past.get(role), restored);
+  if (level !== undefined && liveDatabase(level.database) === undefined) {
+    // A second owner is a member of the first, and loses that with the owner group.
+    const name = groupName(level.database, level.access);
+    const group = past.get(reach(member).has(name) ? name : role);
+    if (!heirsOf(group?.name ?? '').some(({ oid }) => oid === group?.oid))
+      return `database ${level.database} was dropped with its groups`;
+  }
+  if ([...reach(role)].some((name) => past.get(name)?.attributes.includes('SUPERUSER'))) return undefined;
+  // The creator of a role gets a membership with only ADMIN.
+  const successor = held
+    .filter(({ options }) => options.INHERIT !== false || options.SET !== false)
+    .flatMap((each) => now.get(each.role) ?? [])
+    .find((each) => {
+      const database = groupOf(each)?.database;
+      // The group of a new database does not replace a role in the restored ones.
+      return !existed(each) && (database === undefined || restored.databases.some(({ name }) => name === database));
+    });
+  return successor && `its new role ${successor.name} does not exist in this data`;
+}
+
+/** From PostgreSQL 16 on, a role that loses ADMIN takes the memberships that it has granted with it. */
+function grantAgain(memberships: readonly Membership[]): readonly string[] {
+  const pairs = groupedBy(memberships, ({ role, member }) => `${identifier(role)} TO ${identifier(member)}`);
+  return [...pairs].map(([pair, grants]) => {
+    const { role = '', member = '' } = grants[0] ?? {};
+    const held = OPTIONS.filter((name) => grants.some(({ options }) => options[name]));
+    const isComplete = ['count(*) > 0', ...held.map((name) => `bool_or(${name.toLowerCase()}_option)`)].join(' AND ');
+    const options = OPTIONS.map((name) => `${name} ${held.includes(name)}`).join(', ');
+    return ifPresent(`IF NOT (SELECT ${isComplete} FROM pg_auth_members
+      WHERE roleid = ${literal(identifier(role))}::regrole AND member = ${literal(identifier(member))}::regrole)
+      THEN GRANT ${pair} WITH ${options}; END IF`);
+  });
 }
 
 /** The user may have had the role through a group that has lost it. */
