@@ -4,17 +4,22 @@ import { probeMember } from '../../../client/members/probe.ts';
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { type Lsn, lsnToText } from '../../../core/model/lsn.ts';
+import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { type Deadline, poll } from '../../../system/deadline.ts';
 import { type Instance, within } from '../../copies/instance.ts';
 import { WalPath } from '../../repository/coverage.ts';
 import { RESTORE_API } from '../api.ts';
+import { archiveEndNote, assertEndAccepted } from '../plan/archive-end.ts';
 import type { Catalog } from '../plan/catalog.ts';
+import { runningPrimary, type Survey } from '../plan/survey.ts';
 import { isOfOtherCluster, type RestoreRequest } from '../request.ts';
 
 const STATUS_MS = 10_000;
 const ARCHIVE_MS = 30_000;
 /** Kornak's archive_timeout, and time to store the segment. */
 const ARCHIVES_UNASKED_MS = 75_000;
+/** Matters only with an unusually long `ttl`. */
+const PUBLISHED_MS_MAX = 600_000;
 const POLL_MS = 3_000;
 
 interface Original {
@@ -22,6 +27,37 @@ interface Original {
   readonly timeline: number;
   /** Lists the archive each time. */
   readonly readCatalog: () => Promise<Catalog>;
+}
+
+interface Reader {
+  readonly survey: () => Promise<Survey>;
+  readonly catalog: (found: Survey) => Promise<Catalog>;
+}
+
+/**
+ * For a restore of every commit of another cluster. `endNote` says what the copy may lack. Throws Refusal instead if that cluster
+ * still has a primary afterwards, unless the user has accepted it.
+ */
+export async function surveyWithAllCommits(
+  local: Instance,
+  request: RestoreRequest,
+  before: Survey,
+  reader: Reader,
+): Promise<{ readonly found: Survey; readonly endNote: string | undefined }> {
+  let found = before;
+  for (let attempt = 1; found.primary !== undefined; attempt += 1) {
+    const { primary, timeline } = found;
+    const readCatalog = reader.catalog.bind(undefined, found);
+    const doubt = await secureNewestWal(local, { primary, timeline, readCatalog }, request);
+    // This checks the new WAL for gaps, makes recovery fail if it stops before that WAL, and shows who is the primary now.
+    found = await reader.survey();
+    if (doubt === undefined) return { found, endNote: undefined };
+    // After a failover, the new primary is asked too.
+    if (found.timeline !== timeline && attempt === 1) continue;
+    assertEndAccepted(found, request, doubt);
+    return { found, endNote: archiveEndNote(found, doubt) };
+  }
+  return { found, endNote: archiveEndNote(found) };
 }
 
 /**
@@ -33,21 +69,53 @@ export async function secureNewestWal(
   original: Original,
   request: RestoreRequest,
 ): Promise<string | undefined> {
+  if (isOfOtherCluster(request, local.context.scope) && request.target.kind !== 'backup')
+    return whyUnconfirmed(local, original, request);
+  await askToArchive(local, original.primary);
+  return undefined;
+}
+
+async function whyUnconfirmed(
+  local: Instance,
+  original: Original,
+  request: RestoreRequest,
+): Promise<string | undefined> {
   const { context } = local;
   const { primary } = original;
-  if (!isOfOtherCluster(request, context.scope) || request.target.kind === 'backup') {
-    await askToArchive(local, primary);
-    return undefined;
-  }
   // The position needs no login. Another cluster usually has another one, but it also archives without being asked.
   const { status } = await probeMember(primary, context, { budgetMs: STATUS_MS });
   const answer = await askToArchive(local, primary);
-  const position = status?.lsn ?? (answer === true ? primary.data.xlogLocation : undefined);
+  const waits = typeof answer === 'string' && request.accept_archive_end !== true;
+  let position = status?.lsn ?? (answer === true ? primary.data.xlogLocation : undefined);
+  if (waits) position ??= await nextPublishedPosition(local, original, request);
   const cause = causeOf(answer);
   if (position === undefined || answer === false) return cause ?? 'it has not reported its WAL position';
-  const waits = typeof answer === 'string' && request.accept_archive_end !== true;
   const missing = await whyMissing(original, position, within(local, waits ? ARCHIVES_UNASKED_MS : 0));
   return missing && [missing, cause].filter(Boolean).join(', and ');
+}
+
+/**
+ * The position in the member key may predate the restore, and outlives a dead host. So it counts only once it has changed, or once the
+ * key has outlasted its lease and a cycle of the agent. Undefined if the member is no longer the primary, or etcd does not answer.
+ */
+async function nextPublishedPosition(
+  local: Instance,
+  original: Original,
+  request: RestoreRequest,
+): Promise<Lsn | undefined> {
+  const { clock, dcs, scope } = local.context;
+  const { primary, timeline } = original;
+  const startMs = clock.bootMs();
+  const look = async (): Promise<{ readonly position?: Lsn | undefined } | undefined> => {
+    const { view } = await dcs.read(request.from_cluster ?? scope);
+    const now = runningPrimary(view);
+    if (now?.name !== primary.name || now.data.timeline !== timeline) return {};
+    const { ttlMs, loopWaitMs } = decodeDynamicConfig(view.config.raw ?? {}).config;
+    const position = now.data.xlogLocation;
+    const isCurrent = position !== primary.data.xlogLocation || clock.bootMs() - startMs >= ttlMs + loopWaitMs;
+    return isCurrent ? { position } : undefined;
+  };
+  return (await poll(look, POLL_MS, within(local, PUBLISHED_MS_MAX)).catch(() => undefined))?.position;
 }
 
 /** Looks at least once. Returns undefined as soon as the archive has the WAL up to `position`. */

@@ -10,7 +10,7 @@ import { WalPath } from '../../repository/coverage.ts';
 import { withDiskWatch } from '../../../system/disk-watch.ts';
 import { RESERVE_BYTES } from '../../copies/disk-watch.ts';
 import { type Instance, scratchDirOf } from '../../copies/instance.ts';
-import { archiveEndNote, assertEndAccepted, wantsAllCommits } from '../plan/archive-end.ts';
+import { wantsAllCommits } from '../plan/archive-end.ts';
 import type { Catalog, Tablespace } from '../plan/catalog.ts';
 import { assertSameSystem, currentCatalog, type Survey, survey } from '../plan/survey.ts';
 import type { CopyState, Extracted } from '../records.ts';
@@ -22,7 +22,7 @@ import { extractCopy } from './copy-files.ts';
 import { CopyServer } from '../../copies/copy-server.ts';
 import { recoverKeptData } from './kept-data.ts';
 import { unlockTablespaces } from './late-tablespaces.ts';
-import { secureNewestWal } from './newest-wal.ts';
+import { secureNewestWal, surveyWithAllCommits } from './newest-wal.ts';
 import { parked, parkedTablespace, removeParked, walHomeOf } from '../../copies/places.ts';
 import { recover, type Recovery, TargetMissed } from './recover.ts';
 import { progressMeter } from './progress-meter.ts';
@@ -133,20 +133,19 @@ async function surveyWithNewestWal(
 ): Promise<{ readonly found: Survey; readonly archiving?: Promise<unknown>; readonly endNote?: string | undefined }> {
   const { missed } = state();
   const found = await survey(local, request, missed);
-  const { primary } = found;
-  const wantsAll = wantsAllCommits(request, local.context.scope);
-  if (primary === undefined) return { found, endNote: wantsAll ? archiveEndNote(found) : undefined };
+  const { primary, timeline } = found;
+  const catalog = (of: Survey): Promise<Catalog> => currentCatalog(local, request, of);
   // An attempt with a newer backup has asked already.
-  if (local.drill !== undefined || missed.length > 0) return { found };
-  const readCatalog = (): Promise<Catalog> => currentCatalog(local, request, found);
-  const archiving = secureNewestWal(local, { primary, timeline: found.timeline, readCatalog }, request);
-  if (!wantsAll) return { found, archiving };
-  progress({ phase: ARCHIVING });
-  const doubt = await archiving;
-  assertEndAccepted(found, request, doubt);
-  // This checks the new WAL for gaps, and makes recovery fail if it stops before that WAL.
-  const again = await survey(local, request, missed);
-  return { found: again, endNote: archiveEndNote({ ...again, primary }, doubt) };
+  if (primary !== undefined && (local.drill !== undefined || missed.length > 0)) return { found };
+  if (wantsAllCommits(request, local.context.scope)) {
+    if (primary !== undefined) progress({ phase: ARCHIVING });
+    return surveyWithAllCommits(local, request, found, { survey: () => survey(local, request, missed), catalog });
+  }
+  if (primary === undefined) return { found };
+  return {
+    found,
+    archiving: secureNewestWal(local, { primary, timeline, readCatalog: () => catalog(found) }, request),
+  };
 }
 
 async function extract(local: Instance, request: RestoreRequest, preparation: Preparation): Promise<Extracted> {
