@@ -33,6 +33,7 @@ export async function runCtl(
   forwarder: Forwarder,
 ): Promise<number> {
   const terminal = new RealTerminal();
+  const isPatronictl = basename(process.argv[1] ?? '') === 'patronictl';
   let exitCode = 0;
   let report: Report | undefined;
   let unreachable: KornakError | undefined;
@@ -42,7 +43,7 @@ export async function runCtl(
     async open(options) {
       if (unreachable !== undefined) throw unreachable;
       const session = await openSession(options, terminal);
-      return { ...session, callApi: report?.noting(session.callApi) ?? session.callApi };
+      return { ...session, isPatronictl, callApi: report?.noting(session.callApi) ?? session.callApi };
     },
     onReport() {
       report = new Report(terminal);
@@ -51,7 +52,6 @@ export async function runCtl(
       exitCode = code;
     },
   };
-  const isPatronictl = basename(process.argv[1] ?? '') === 'patronictl';
   const program = programOf(parts, isPatronictl ? 'patronictl' : 'kornakctl');
   if (!isPatronictl) program.setOptionValue('strictExit', true);
   program.enablePositionalOptions(hasOwnLetters(argv));

@@ -8,6 +8,8 @@ export interface Session extends Client {
   readonly terminal: Terminal;
   /** False only for patronictl, which exits with 0 after a refusal, as Patroni's does. */
   readonly isStrict: boolean;
+  /** Patroni's program exits with 1 if the cluster is already in the requested state. `--strict-exit` does not change that. */
+  readonly isPatronictl?: boolean;
   /** Whether a member has refused a request for lack of the default login. */
   readonly lacksLogin?: () => boolean;
 }

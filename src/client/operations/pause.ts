@@ -3,6 +3,7 @@ import type { ApiReply } from '../../api/client.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { CTL_ERRORS } from '../../errors/ctl.ts';
+import type { Problem } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { callMember } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
@@ -15,6 +16,8 @@ export type PauseAction = 'pause' | 'resume';
 export interface PausePlan {
   readonly cluster: string;
   readonly isPaused: boolean;
+  /** Set if the cluster is already in that state. */
+  readonly needless: Problem | undefined;
   /** The members to ask, in order. The first response is final. */
   readonly members: readonly Member[];
   /** How long a member may take to see the change. */
@@ -28,13 +31,13 @@ export type PauseOutcome =
 const CALL_MS = 10_000;
 const POLL_MS = 1_000;
 
-/** Throws Refusal if the cluster is already in that state. */
+/** Throws Refusal for a resume during a migration. */
 export function planPause(cluster: string, view: ClusterView, action: PauseAction): PausePlan {
   const { paused, loopWaitMs } = decodeDynamicConfig(view.config.raw ?? {}).config;
   const isPaused = action === 'pause';
   if (!isPaused && isMigrating(view)) throw new Refusal(MIGRATE_ERRORS.inProgress({ action }));
-  if (paused === isPaused) throw new Refusal(isPaused ? CTL_ERRORS.alreadyPaused() : CTL_ERRORS.notPaused());
-  return { cluster, isPaused, members: leaderFirst(view), seenWithinMs: loopWaitMs + POLL_MS };
+  const needless = paused === isPaused ? CTL_ERRORS[isPaused ? 'alreadyPaused' : 'notPaused']() : undefined;
+  return { cluster, isPaused, needless, members: leaderFirst(view), seenWithinMs: loopWaitMs + POLL_MS };
 }
 
 /** Throws Refusal if no member answers. */

@@ -127,6 +127,11 @@ export const OPERATIONS_ERRORS = {
     hint: 'no action is needed; "kornakctl list" shows a Standby Leader in a standby cluster',
     isPatroniText: true,
   }),
+  optionNotApplied: defineError({
+    code: 'KN2248',
+    message: 'cluster {cluster} is already {state}, so {option} was not applied',
+    hint: '{remedy}',
+  }),
   isNamespace: defineError({
     code: 'KN2221',
     message: '{cluster} is a namespace that contains other clusters: {clusters}',

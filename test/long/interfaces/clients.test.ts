@@ -172,8 +172,11 @@ test('--json reports both success and failure', async () => {
     messages: [expect.stringContaining('Reload request received')],
     requests: [{ method: 'POST', status: 202, body: 'reload scheduled' }],
   });
-  const { code, stdout } = await cluster.ctl('resume', '--json');
-  expect([code, JSON.parse(stdout)]).toMatchObject([1, { ok: false, error: 'Cluster is not paused' }]);
+  const { code, stdout } = await cluster.ctl('demote-cluster', '--json');
+  expect([code, JSON.parse(stdout)]).toMatchObject([
+    1,
+    { ok: false, error: expect.stringContaining('At least --host') as string },
+  ]);
 });
 
 test('events --follow shows who changed which setting, but not the value', async () => {

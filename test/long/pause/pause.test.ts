@@ -51,10 +51,7 @@ describe('a synchronous cluster of three', () => {
   test('maintenance mode shows in list, the REST API and the member keys', async () => {
     await pause();
     expect((await ctl('list', SCOPE)).text).toContain(' Maintenance mode: on');
-    expect(await ctl('pause', SCOPE)).toMatchObject({
-      code: 1,
-      text: expect.stringMatching(/^Error: Cluster is already paused\n/) as string,
-    });
+    expect(await ctl('pause', SCOPE, '--wait')).toEqual({ code: 0, text: 'Cluster is already paused\n' });
     expect((await keysBelow('members/')).every((line) => line.includes('"pause":true'))).toBe(true);
     expect((await leader.api('/patroni')).json['pause']).toBe(true);
     expect((await leader.api('/liveness')).status).toBe(200);
@@ -165,7 +162,7 @@ describe('a synchronous cluster of three', () => {
     await resume();
     await guarded();
     expect(await serverState(leader)).toEqual(before);
-    expect((await ctl('resume', SCOPE)).text).toMatch(/^Error: Cluster is not paused\n/);
+    expect(await ctl('resume', SCOPE)).toEqual({ code: 0, text: 'Cluster is not paused\n' });
   });
 
   test('B5: a leader stopped in maintenance mode releases the lock, and a synchronous standby takes over after resume', async () => {

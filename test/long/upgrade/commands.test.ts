@@ -13,7 +13,7 @@ const LINES = [
   'reload demo --force --json',
   'switchover --dry-run --json',
   'switchover --candidate nobody --force --json',
-  'resume --json',
+  'demote-cluster --json',
   'routing status --json',
   'backup status --json',
   'backup create',

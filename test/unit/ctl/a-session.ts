@@ -151,6 +151,8 @@ export interface Scenario {
   readonly scope?: string;
   readonly ownApiUrl?: string;
   readonly isStrict?: boolean;
+  /** By default, a session that is not strict is patronictl's. */
+  readonly isPatronictl?: boolean;
   /** etcd is unreachable from this read onward, counting from 1. */
   readonly etcdDownFrom?: number;
 }
@@ -171,6 +173,7 @@ export function aSession(scenario: Scenario): FakeSession {
     scope: scenario.scope,
     ownApiUrl: scenario.ownApiUrl,
     isStrict: scenario.isStrict === true,
+    isPatronictl: scenario.isPatronictl ?? scenario.isStrict !== true,
     dcs: {
       read(cluster) {
         reads += 1;

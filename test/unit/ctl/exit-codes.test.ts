@@ -1,7 +1,7 @@
-// Where patronictl exits with 0 although it has not done what was asked.
+// Where the exit codes of kornakctl and patronictl differ.
 import { expect, test } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
-import type { Scenario } from './a-session.ts';
+import { BATMAN, type Scenario } from './a-session.ts';
 import { runCtl } from './run-ctl.ts';
 
 const answer = (status: number, body: string): ApiReply => ({ kind: 'answered', status, body });
@@ -64,4 +64,35 @@ test('an unknown name does not keep the other members from being reloaded', asyn
   const { session } = await runCtl(argv, { api: accepts, isStrict: true });
   expect(session.calls.map(({ url }) => url)).toEqual(['http://127.0.0.1:38009/reload']);
   expect(session.terminal.talkLines.join('\n')).toContain('KN2115');
+});
+
+const withConfig = (config: object, more = {}): Scenario => ({
+  clusters: { batman: { ...BATMAN, config: JSON.stringify(config), ...more } },
+});
+const STANDBY = { standby_cluster: { host: 'far', port: 5433 } };
+const FOLLOWING = withConfig(STANDBY, { 'members/postgresql0': '{"role":"standby_leader","state":"running"}' });
+
+test.each<[string, Scenario]>([
+  ['pause', withConfig({ pause: true })],
+  ['resume', {}],
+  ['resume --wait', {}],
+  ['promote-cluster', {}],
+  ['demote-cluster --host far --port 5433', FOLLOWING],
+])('%s finds that state, and exits with 0 in kornakctl, and with 1 in patronictl', async (line, scenario) => {
+  expect(await codes(line, scenario)).toEqual([0, 1]);
+  const run = (isPatronictl: boolean) => runCtl(line.split(' '), { ...scenario, isStrict: true, isPatronictl });
+  expect((await run(true)).code).toBe(1);
+  expect((await run(false)).session.calls).toEqual([]);
+});
+
+test.each<[string, Scenario, string]>([
+  ['pause --wait', withConfig({ pause: true }), "didn't recognized"],
+  ['resume', { clusters: { batman: { initialize: '1' } } }, 'KN2209'],
+  ['demote-cluster --host far', withConfig(STANDBY), 'has not been demoted'],
+  ['demote-cluster --host other', FOLLOWING, 'KN2248'],
+  ['promote-cluster --take-over-archive', {}, 'KN2248'],
+])('%s fails if only a part of that state is known to be reached', async (line, scenario, text) => {
+  const { code, session } = await runCtl(line.split(' '), { ...scenario, isStrict: true });
+  const { outLines, talkLines } = session.terminal;
+  expect([code, [...outLines, ...talkLines].join('\n')]).toEqual([1, expect.stringContaining(text)]);
 });

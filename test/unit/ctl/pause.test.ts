@@ -41,7 +41,7 @@ describe('pause', () => {
   test.each([
     ['pause', '{"pause":true}', 'Cluster is already paused'],
     ['resume', '{"loop_wait":10}', 'Cluster is not paused'],
-  ] as const)('%s fails if the cluster is already in that state', async (action, config, text) => {
+  ] as const)('patronictl %s fails if the cluster is already in that state', async (action, config, text) => {
     const one = session({}, { config });
     await expect(pause(action, OPTIONS, one)).rejects.toThrow(text);
     expect(one.calls).toEqual([]);

@@ -1,3 +1,4 @@
+import type { ApiReply } from '../../../src/api/client.ts';
 import { exitCodeOf } from '../../../src/cli/run.ts';
 import { ctlProgram } from '../../../src/cli/program.ts';
 import type { GlobalOptions } from '../../../src/ctl/command-definition.ts';
@@ -33,4 +34,10 @@ export async function runCtl(argv: readonly string[], scenario: Scenario = {}, n
     code = exitCodeOf(error, session.terminal);
   }
   return { code, session, opened };
+}
+
+/** A member's answer to a request whose task has succeeded at once. */
+export function finishedTask(feature: string, result: object): ApiReply {
+  const task = { version: 1, id: 'a', kind: 'work', member: 'pg1', started_at: '2030-01-01T00:00:00Z' };
+  return { kind: 'answered', status: 202, feature, body: JSON.stringify({ ...task, state: 'succeeded', result }) };
 }

@@ -1,6 +1,7 @@
 import { failureDetail } from '../../../client/call-member.ts';
 import { awaitPause, type PauseAction, type PausePlan, planPause, runPause } from '../../../client/operations/pause.ts';
 import { memberNames, namedCluster, readExisting } from '../../../client/read-cluster.ts';
+import { Refusal } from '../../../system/refusal.ts';
 import { printFailure } from '../../output/print-failure.ts';
 import { endDryRun } from '../../confirm-plan.ts';
 import { refusedExit, type Session } from '../../session.ts';
@@ -9,7 +10,14 @@ import type { PauseOptions } from './command.ts';
 export async function pause(action: PauseAction, options: PauseOptions, session: Session): Promise<number> {
   const { terminal } = session;
   const cluster = namedCluster(options.cluster, session);
-  const plan = planPause(cluster, (await readExisting(cluster, session)).view, action);
+  const { view } = await readExisting(cluster, session);
+  const plan = planPause(cluster, view, action);
+  if (plan.needless !== undefined) {
+    // Without a configuration in etcd, the members keep their last one, which may be paused.
+    if (session.isPatronictl === true || view.config.raw === undefined) throw new Refusal(plan.needless);
+    terminal.out(plan.needless.message);
+    return options.wait && options.dryRun !== true && !(await isRecognized(plan, session)) ? 1 : 0;
+  }
   if (options.dryRun === true) return endDryRun(terminal, `${action} the management of cluster ${cluster}`);
   const outcome = await runPause(plan, session);
   if (outcome.kind === 'refused') {

@@ -71,7 +71,7 @@ async function change(wanted: Change, options: ChangeOptions, session: Session):
   const leader = leaderMember(reading.view);
   if (leader === undefined) throw new Refusal(CTL_ERRORS.noLeaderToChange({ change: wanted.noun }));
   if (isStandbyCluster(reading.config ?? {}) === (wanted.verb === 'demote'))
-    throw new Refusal(CTL_ERRORS.alreadyInState());
+    return repeated(wanted, { cluster, before: leader.name, reading }, options, session);
   terminal.table(printedMembers({ cluster, view: reading.view, format: 'pretty' }));
   const danger = wanted.verb === 'promote' ? await reviewSource(cluster, leader, options, session) : '';
   if (wanted.verb === 'promote') warnOfWaitingCommits(reading, leader, session);
@@ -85,6 +85,36 @@ async function change(wanted: Change, options: ChangeOptions, session: Session):
     if (after === undefined) throw new PrintedFailure(OPERATION_ERRORS.unconfirmed({ change: wanted.noun }), 1);
     if (wanted.verb === 'promote') await settleArchive(after, options, session);
   });
+}
+
+/** The configuration already has the change. An earlier request may still be taking effect, so this waits as that one did. */
+async function repeated(
+  wanted: Change,
+  place: ChangeTarget & { readonly reading: ClusterReading },
+  options: ChangeOptions,
+  session: Session,
+): Promise<number> {
+  if (session.isPatronictl === true) throw new Refusal(CTL_ERRORS.alreadyInState());
+  const unapplied = unappliedOption(wanted, place.reading, options);
+  if (unapplied !== undefined)
+    throw new Refusal(CTL_ERRORS.optionNotApplied({ cluster: place.cluster, state: `${wanted.verb}d`, ...unapplied }));
+  if (options.dryRun !== true && !isReached(wanted, place, place.reading))
+    return (await reached(wanted, place, session)) === undefined ? 1 : 0;
+  session.terminal.out(CTL_ERRORS.alreadyInState().message);
+  return 0;
+}
+
+function unappliedOption({ patch }: Change, { config }: ClusterReading, { takeOverArchive }: ChangeOptions) {
+  if (takeOverArchive === true) return { option: '--take-over-archive', remedy: 'run "kornakctl backup take-over"' };
+  const asked = patch['standby_cluster'];
+  const current = config?.['standby_cluster'];
+  if (!isRecord(asked) || !isRecord(current)) return undefined;
+  const key = Object.keys(asked).find((each) => String(asked[each]) !== String(current[each]));
+  if (key === undefined) return undefined;
+  return {
+    option: `--${key.replaceAll('_', '-')}`,
+    remedy: `change standby_cluster.${key} with "kornakctl edit-config"`,
+  };
 }
 
 function warnOfWaitingCommits({ view, config: current }: ClusterReading, leader: Member, { terminal }: Session): void {

@@ -174,6 +174,7 @@ function reinitialize(name: string, facts: ActionFacts): PlannedAction {
 function pause(action: PauseAction, facts: ActionFacts): PlannedAction {
   const { cluster, view, client } = facts;
   const plan = planPause(cluster, view, action);
+  if (plan.needless !== undefined) throw new Refusal(plan.needless);
   return {
     preview: () => ({
       steps: [
