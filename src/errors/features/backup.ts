@@ -369,6 +369,11 @@ export const BACKUP_ERRORS = {
     message: 'these backups have no WAL range, and do not expire while the repository has kept backups: {labels}',
     hint: 'if you no longer need one, run "DATA_DIR.kornak/features/backup/pgbackrest expire --set=LABEL" as postgres on the primary',
   }),
+  onlyFilesChecked: defineError({
+    code: 'KN0179',
+    message: 'the drill of backup {label} is incomplete, because {member} could not start PostgreSQL on it: {detail}',
+    hint: 'install that version of PostgreSQL on that member, and repeat the drill. A restore of this backup needs it too',
+  }),
   replayFailed: defineRepositoryError({
     code: 'KN0167',
     message: 'the backup was restored, but PostgreSQL could not replay the WAL after it: {detail}',

@@ -51,6 +51,11 @@ export const DUMP_ERRORS = {
     message: 'no running member has {what}',
     hint: 'run "kornakctl dump list" to see the dumps',
   }),
+  newestUnknown: defineError({
+    code: 'KN0327',
+    message: 'the newest dump is unknown, because the primary {member} did not list its dumps',
+    hint: 'repeat the command, or choose a dump from "kornakctl dump list" with --dump',
+  }),
   databaseNeeded: defineError({
     code: 'KN0311',
     message: 'the dumps have several databases: {databases}',

@@ -1,10 +1,11 @@
 // The end of `setup apply`: repair the probe's and PgBouncer's roles, and try every endpoint as a client.
 import { recordFromJson } from '../../core/layout/fields.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
+import { HOST_ERRORS } from '../../errors/features/host.ts';
 import { PROBE_ERRORS } from '../../errors/features/probe.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import { runLines } from '../../features/probe/report.ts';
-import { failuresOf, PROBE_RUN } from '../../features/probe/status.ts';
+import { failuresOf, PROBE_RUN, type ProbeRun } from '../../features/probe/status.ts';
 import type { Host } from '../cluster-file/cluster-spec.ts';
 import { kornakctl } from '../observe/live-cluster.ts';
 import { accessProblem } from '../observe/observe.ts';
@@ -12,8 +13,34 @@ import type { ShellFor } from '../remote/connections.ts';
 import { reportedError } from './step-failure.ts';
 
 const PROBE_MS = 90_000;
+/** An agent may just have restarted. */
+const ATTEMPTS = 3;
+const PAUSE_MS = 5_000;
 
-/** Returns false if a repair failed, or applications would fail too. Any other failure of the probe is only a warning. */
+/** Returns the error output if the probe did not run. */
+async function probeOn(node: Host, shellFor: ShellFor, terminal: Terminal): Promise<ProbeRun | string> {
+  for (let attempt = 1; ; attempt += 1) {
+    const result = await shellFor(node).run(kornakctl('probe', '--repair', '--json'), PROBE_MS);
+    if (result.kind !== 'exited') throw new KornakError(accessProblem(node, result));
+    const { data: run } = PROBE_RUN.safeParse(recordFromJson(result.stdout));
+    if (run !== undefined) return run;
+    const why = result.stderr.trim();
+    if (attempt === ATTEMPTS || hasNoProbe(why) || hasRepairFailed(why)) return why;
+    await terminal.sleep(PAUSE_MS);
+  }
+}
+
+/** The node or the leader runs Patroni, or a release without the probe. */
+function hasNoProbe(why: string): boolean {
+  const codes = [HOST_ERRORS.unsupported, HOST_ERRORS.noRoute];
+  return why.includes('unknown command') || codes.some(({ code }) => code === reportedError(why)?.code);
+}
+
+function hasRepairFailed(why: string): boolean {
+  return reportedError(why)?.code === PROBE_ERRORS.repairFailed.code;
+}
+
+/** Returns false if the probe could not run, or applications would fail too. Any other failure of the probe is only a warning. */
 export async function runFinalProbe(
   node: Host,
   shellFor: ShellFor,
@@ -21,13 +48,10 @@ export async function runFinalProbe(
   isOneHost: boolean,
 ): Promise<boolean> {
   terminal.progress('running kornakctl probe');
-  const result = await shellFor(node).run(kornakctl('probe', '--repair', '--json'), PROBE_MS);
-  if (result.kind !== 'exited') throw new KornakError(accessProblem(node, result));
-  const { data: run } = PROBE_RUN.safeParse(recordFromJson(result.stdout));
-  if (run === undefined) {
-    const why = result.stderr.trim();
-    terminal.talk(`Warning: no endpoint was tried, because "kornakctl probe" failed on ${node.name}:\n${why}`);
-    return reportedError(why)?.code !== PROBE_ERRORS.repairFailed.code;
+  const run = await probeOn(node, shellFor, terminal);
+  if (typeof run === 'string') {
+    terminal.talk(`Warning: no endpoint was tried, because "kornakctl probe" failed on ${node.name}:\n${run}`);
+    return hasNoProbe(run) || (isOneHost && !hasRepairFailed(run));
   }
   for (const line of runLines(run)) terminal.out(line);
   // A new balancer can take minutes to accept its targets. If it has worked before, doctor reports it as critical.

@@ -9,6 +9,7 @@ import { followTask } from '../../../ctl/follow-task.ts';
 import { confirmPlan, endDryRun } from '../../../ctl/confirm-plan.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
+import { formatProblem, type Problem } from '../../../errors/problem.ts';
 import { Refusal, WrongUsage } from '../../../system/refusal.ts';
 import { BACKUP_API } from '../api.ts';
 import type {
@@ -21,7 +22,7 @@ import type {
 } from '../../repository/status.ts';
 import { announceExpiry, holdLines, showBackupPlan } from './plan.ts';
 import { leaderOf } from './shared.ts';
-import { reportingFailure } from '../../../ctl/output/json-failure.ts';
+import { failureJson, reportingFailure } from '../../../ctl/output/json-failure.ts';
 import { timeToText } from '../../../ctl/typed-time.ts';
 import { keepLines, releaseLines, untilOf } from './keeping.ts';
 import type { OperationBody } from '../request.ts';
@@ -53,10 +54,7 @@ function verifyLines({ backups, wal_segments: segments, duration_ms: ms }: Verif
 }
 
 function drillLines(result: DrillResult): readonly string[] {
-  if (result.not_started !== undefined)
-    return [
-      `The files of backup ${result.label} match their checksums, but PostgreSQL was not started: ${result.not_started}`,
-    ];
+  if (result.not_started !== undefined) return [`The files of backup ${result.label} match their checksums`];
   const commit = result.last_commit_at === null ? '' : `, last commit at ${timeToText(result.last_commit_at)}`;
   return [
     `Drill of backup ${result.label} passed on ${result.member} in ${durationText(result.duration_ms)}`,
@@ -64,6 +62,10 @@ function drillLines(result: DrillResult): readonly string[] {
     `  pg_amcheck ${result.amcheck}; queries passed: ${result.queries}`,
     ...(result.notes ?? []),
   ];
+}
+
+function incompleteDrill({ label = '', member, not_started: detail }: DrillResult): Problem | undefined {
+  return detail === undefined ? undefined : BACKUP_ERRORS.onlyFilesChecked({ label, member, detail });
 }
 
 interface Results {
@@ -81,12 +83,14 @@ const OPERATIONS: {
   readonly [Name in OperationName]: readonly [
     TaskEndpoint<Results[Name]>,
     (result: Results[Name]) => readonly string[],
+    /** What the task has left undone, although it succeeded. */
+    ((result: Results[Name]) => Problem | undefined)?,
   ];
 } = {
   create: [BACKUP_API.create, backupLines],
   verify: [BACKUP_API.verify, verifyLines],
   expire: [BACKUP_API.expire, expireLines],
-  drill: [BACKUP_API.drill, drillLines],
+  drill: [BACKUP_API.drill, drillLines, incompleteDrill],
   keep: [BACKUP_API.keep, keepLines],
   release: [BACKUP_API.release, releaseLines],
 };
@@ -98,7 +102,7 @@ export function runOperation<Name extends OperationName>(
   session: Session,
 ): Promise<number> {
   const { terminal } = session;
-  const [endpoint, lines] = OPERATIONS[name];
+  const [endpoint, lines, undone] = OPERATIONS[name];
   const { dryRun, json: isJson = false } = flags;
   return reportingFailure(terminal, isJson, async () => {
     const body = bodyOf(flags, terminal.now());
@@ -114,8 +118,12 @@ export function runOperation<Name extends OperationName>(
     }
     const cluster = namedCluster(flags.cluster, session);
     const result = await awaitLeaderTask(cluster, session, { member: leader, endpoint, started: task }, terminal);
-    terminal.out(isJson ? JSON.stringify({ ...result, ok: true }) : lines(result).join('\n'));
-    return 0;
+    const problem = undone?.(result);
+    const document = { ...result, ...(problem === undefined ? { ok: true } : failureJson(problem)) };
+    terminal.out(isJson ? JSON.stringify(document) : lines(result).join('\n'));
+    if (problem === undefined) return 0;
+    terminal.talk(formatProblem(problem));
+    return 1;
   });
 }
 

@@ -5,7 +5,7 @@ import { reasonOf } from '../../../core/basics/thrown.ts';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
-import { awaitTask, callFeature } from '../../../client/feature-client.ts';
+import { awaitTask, callFeature, isUnsupported } from '../../../client/feature-client.ts';
 import type { TaskRecord } from '../../../core/model/task.ts';
 import { sizeText } from '../../../core/model/units.ts';
 import { followTask, withInterruptNotice } from '../../../ctl/follow-task.ts';
@@ -32,6 +32,13 @@ import { confirmPlan } from '../../../ctl/confirm-plan.ts';
 /** A dump, and the members that can read it. */
 interface Found extends Dump {
   readonly members: readonly string[];
+}
+
+interface Listing {
+  /** Oldest first. */
+  readonly dumps: readonly Found[];
+  /** The members that may have more dumps. */
+  readonly silent: readonly string[];
 }
 
 export const create = withJsonFailure(runCreate);
@@ -75,8 +82,8 @@ async function runCreate(named: string | undefined, flags: CreateFlags, session:
   );
 }
 
-/** Asks every member, because the directory may not be shared. Oldest first. */
-async function findDumps(members: readonly Member[], session: Session): Promise<readonly Found[]> {
+/** Asks every member, because the directory may not be shared. */
+async function findDumps(members: readonly Member[], session: Session): Promise<Listing> {
   const answers = await Promise.allSettled(members.map((member) => callFeature(session, member, DUMP_API.list)));
   const [first] = answers;
   if (first?.status === 'rejected' && answers.every(({ status }) => status === 'rejected')) throw first.reason;
@@ -88,11 +95,13 @@ async function findDumps(members: readonly Member[], session: Session): Promise<
     for (const dump of answer.status === 'fulfilled' ? answer.value.dumps : [])
       found.set(dump.id, { ...dump, members: [...(found.get(dump.id)?.members ?? []), name] });
   }
-  return [...found.values()].toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const isSilent = answers.map((answer) => answer.status === 'rejected' && !isUnsupported(answer.reason));
+  const silent = members.filter((_, index) => isSilent[index]).map(({ name }) => name);
+  return { dumps: [...found.values()].toSorted((a, b) => (a.id < b.id ? -1 : 1)), silent };
 }
 
 async function runList(named: string | undefined, flags: ListFlags, session: Session): Promise<number> {
-  const dumps = await findDumps((await viewOf(named, session)).members, session);
+  const { dumps } = await findDumps((await viewOf(named, session)).members, session);
   const format = rowsFormat(flags);
   if (format !== undefined) {
     const items = dumps.flatMap((dump) =>
@@ -157,19 +166,20 @@ async function runRestore(named: string | undefined, flags: RestoreFlags, sessio
   const leader = leaderOf(view, named, session);
   const members = view.members.filter(({ name }) => wanted === undefined || name === wanted);
   if (members.length === 0) throw usageError(`etcd does not list member ${wanted}`);
-  const { body, holders } =
+  const { body, holders, doubts } =
     request.file === undefined
-      ? chooseDump(await findDumps(members, session), request)
+      ? chooseDump(await findDumps(members, session), request, leader)
       : {
           body: { ...request, file: resolve(request.file) },
           holders: members
             .filter(({ data }) => wanted !== undefined || data.apiUrl === session.ownApiUrl)
             .map(({ name }) => name),
+          doubts: [],
         };
   const member = holders.includes(leader.name) ? leader : (members.find(({ name }) => name === holders[0]) ?? leader);
   if (dryRun === true || request.replace === true) {
     const plan = { ...checkedRestore(body), member: member.name };
-    const notes = await effectsOf(withPlainName(plan), leader, session);
+    const notes = [...doubts, ...(await effectsOf(withPlainName(plan), leader, session))];
     const lines = notes.map((note) => `\nNote: ${oneLine(note)}`).join('');
     if (dryRun === true) return print(session, flags, { plan, notes }, `Dry run: would ${actionText(plan)}${lines}`);
     session.terminal.talk(`Plan: ${actionText(plan)}${lines}`);
@@ -177,9 +187,10 @@ async function runRestore(named: string | undefined, flags: RestoreFlags, sessio
     await confirmPlan({ declined }, flags, session.terminal);
   }
   const task = await callFeature(session, member, { ...DUMP_API.restore, body: checkedRestore(body) });
-  const result = await withInterruptNotice(session, interruptNotice(task, request, named), () =>
+  const restored = await withInterruptNotice(session, interruptNotice(task, request, named), () =>
     followRestore(session, member, task),
   );
+  const result = doubts.length === 0 ? restored : { ...restored, notes: [...doubts, ...(restored.notes ?? [])] };
   return print(session, flags, result, restoredText(result));
 }
 
@@ -236,7 +247,11 @@ function actionText(request: DumpRestoreRequest & { readonly member: string }): 
 }
 
 /** The database need not be named if there is only one besides `postgres`. */
-function chooseDump(all: readonly Found[], request: DumpRestoreRequest) {
+function chooseDump({ dumps: all, silent }: Listing, request: DumpRestoreRequest, leader: Member) {
+  const unasked = request.dump === undefined ? silent : [];
+  // The primary makes the dumps. Another silent member may be a lost primary, which must not prevent a restore.
+  if (unasked.includes(leader.name)) throw new Refusal(DUMP_ERRORS.newestUnknown({ member: leader.name }));
+  const doubts = unasked.map((name) => `${name} did not list its dumps, and may have a newer one`);
   const dumps = all.filter(({ id }) => id === (request.dump ?? id));
   const names = [...new Set(dumps.flatMap(namesOf))];
   const candidates = names.length === 1 ? names : names.filter((name) => name !== 'postgres');
@@ -246,5 +261,5 @@ function chooseDump(all: readonly Found[], request: DumpRestoreRequest) {
   const dump = dumps.findLast((each) => namesOf(each).includes(database ?? ''));
   const what = `${request.dump === undefined ? 'a dump' : `dump ${request.dump}`}${database === undefined ? '' : ` of database "${database}"`}`;
   if (dump === undefined) throw new Refusal(DUMP_ERRORS.noDump({ what }));
-  return { body: { ...request, dump: dump.id, database }, holders: dump.members };
+  return { body: { ...request, dump: dump.id, database }, holders: dump.members, doubts };
 }
