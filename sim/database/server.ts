@@ -244,7 +244,9 @@ export class Server implements PgServer {
   received(snapshot: WalEnd): void {
     this.replayedBefore = this.replayed();
     this.receivedAtMs = this.world.agenda.nowMs;
-    const garbage = this.upstream()?.garblesFrom;
+    const upstream = this.upstream();
+    // A standby passes on what it has flushed, whether or not it can read it.
+    const garbage = upstream?.garblesFrom ?? upstream?.files.garbledFrom;
     if (garbage !== undefined && this.files.log.lsn <= garbage.lsn && snapshot.lsn > garbage.lsn)
       this.meetGarbage(garbage);
     this.files.log = snapshot;
