@@ -209,11 +209,10 @@ describe.skipIf(lacksVersion(13, 17, 18) || !historyHasRelease('0.3.0'))('an upg
     const { leader, replica } = await startPair(cluster);
     expect((await (await startUpgrade(leader, 18, { keep: replica.name }))()).problem).toBeUndefined();
     product = KORNAK;
-    for (const member of cluster.members) {
-      await member.killAgent();
-      member.start();
-      await until('the new agent answers', () => partOf(member));
-    }
+    // This release does not run beside that one, so both agents are replaced at once.
+    await Promise.all(cluster.members.map((member) => member.killAgent()));
+    for (const member of cluster.members) member.start();
+    for (const member of cluster.members) await until('the new agent answers', () => partOf(member));
     expect(await upgrade(leader, '--resume')).toMatchObject({ version: 18, notes: [] });
     const { stdout } = await leader.ctl('doctor', '--json');
     expect(stdout).toContain(`would delete the upgraded data of ${leader.name}`);

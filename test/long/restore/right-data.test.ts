@@ -64,6 +64,7 @@ describe.skipIf(!HAS_PGBACKREST || !extensionsOf(15).includes('pg_cron'))('with 
     expect(result.notes).toEqual([
       expect.stringContaining('prices in database shop'),
       expect.stringContaining('pg_cron'),
+      expect.stringContaining('The original has not confirmed'),
     ]);
     expect(await original.storeDump()).toContain('"kind":"remote restore"');
     const state =
