@@ -17,7 +17,7 @@ const LINES = [
   'routing status --json',
   'backup status --json',
   'backup create',
-  'restart demo --pg-version 9.6 --force',
+  'restart demo --pg-version 9.6.0 --force',
   '--strict-exit query --command nonsense',
   'restore --to-time never --force',
   'upgrade --undo --force',
