@@ -54,7 +54,7 @@ async function expectCommands(lab: SetupLab): Promise<void> {
 }
 
 async function expectFiles(lab: SetupLab): Promise<void> {
-  await expectRun(lab, `${QUERY} -f <(echo 'select n + 41 from t')`, /42/);
+  await expectRun(lab, `${QUERY} -d shop -f <(echo 'select n + 41 from t')`, /^42$/m);
   await expectRun(lab, `${CTL} doctor --bundle b.tar.gz 2>&1; tar tzf b.tar.gz`, /Wrote \/root\/b.tar.gz.*\.json/s);
   await expectRun(lab, `${CTL} monitoring generate out && cat out/prometheus.yml`, /10\.0\.0\.11/);
 }
