@@ -14,7 +14,7 @@ import { makeCertificates } from '../../support/certificates.ts';
 import { prepareCluster, type TestCluster } from '../../support/kornak-cluster.ts';
 import { type Agent, copyInto } from './agents.ts';
 import { DATABASE, LOGIN } from './clients.ts';
-import type { Cell, Shape } from './variations.ts';
+import { type Cell, isQuorum, type Shape } from './variations.ts';
 
 const SETUP_MS = 120_000;
 /** PostgreSQL finds its libraries and shared files relative to its programs, so a copy keeps Debian's layout. */
@@ -60,7 +60,7 @@ export class Rig {
       // The cache of seeds is keyed by the path of initdb, which differs for each copy.
       seed: false,
       dcs: {
-        synchronous_mode: true,
+        synchronous_mode: isQuorum(shape) ? 'quorum' : true,
         synchronous_mode_strict: shape.isStrict,
         failsafe_mode: true,
         // As setup does if three members may be synchronous.
@@ -101,6 +101,7 @@ export class Rig {
       env: { PGPASSWORD: PASSWORDS.replication },
     });
     await (this.#shape.hasSlowClone ? this.#startSlowClone(primary) : this.cluster.healthy(SETUP_MS));
+    if (isQuorum(this.#shape)) await this.cluster.synchronous(2, SETUP_MS);
     return { ...(await untilProtected(this.cluster, SETUP_MS)), ca };
   }
 

@@ -14,7 +14,7 @@ export interface Shape {
 }
 
 export interface Cell {
-  /** `standby` is the synchronous one. */
+  /** `standby` is a synchronous one. */
   readonly victim: (typeof VICTIMS)[number];
   readonly mishap: Mishap;
   readonly shape: Shape;
@@ -26,6 +26,11 @@ export interface Cell {
 }
 
 const STANDARD: Shape = { members: 3, isStrict: false, hasSlowClone: false };
+
+/** Setup chooses quorum mode for exactly three members without tags. */
+export function isQuorum({ members, tag, hasSlowClone }: Shape): boolean {
+  return members === 3 && tag === undefined && !hasSlowClone;
+}
 
 export function tableCells(victim: Cell['victim']): readonly Cell[] {
   return MISHAPS.map((mishap) => ({ victim, mishap, shape: STANDARD }));
