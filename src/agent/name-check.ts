@@ -6,7 +6,7 @@ import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Log } from '../ports/log.ts';
 import type { Store } from '../ports/store.ts';
 import { type ApiClientOptions, withPath } from '../api/client.ts';
-import { httpGet } from './http-peers.ts';
+import { httpGet } from './http-get.ts';
 import type { OtherMember } from './release-check.ts';
 import { isLoginRefusal } from '../store/login-refusal.ts';
 import { Refusal } from '../system/refusal.ts';

@@ -5,7 +5,7 @@ import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Problem } from '../errors/problem.ts';
 import type { Log } from '../ports/log.ts';
 import { Refusal } from '../system/refusal.ts';
-import { httpGet } from './http-peers.ts';
+import { httpGet } from './http-get.ts';
 import { logProblem } from './log/log-problem.ts';
 
 export type OtherMember = Pick<Member, 'name' | 'data'>;

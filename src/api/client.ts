@@ -9,7 +9,7 @@ import { afterReading } from '../system/after-reading.ts';
 import { readInput, readInputSync } from '../system/read-input.ts';
 import type { Redacted } from '../core/model/redacted.ts';
 import type { Problem } from '../errors/problem.ts';
-import { tryConnecting } from '../system/tcp-probe.ts';
+import { type ConnectResult, tryConnecting } from '../system/tcp-probe.ts';
 import { causeFromHeader } from './http/cause-header.ts';
 import { compactJson } from '../core/layout/compact-json.ts';
 import { KeptConnections } from './kept-connections.ts';
@@ -121,14 +121,24 @@ export function beginRequest(target: URL, options: ApiClientOptions, onread: OnR
 /** By options object, so that new certificates get new connections. */
 const pools = new WeakMap<ApiClientOptions, KeptConnections>();
 
+export function keptConnections(options: ApiClientOptions): KeptConnections {
+  const pool = pools.get(options) ?? new KeptConnections();
+  pools.set(options, pool);
+  return pool;
+}
+
+/** An open connection would hide a port that is closed or blocked. */
+export function tryPort({ hostname, port }: URL, budgetMs: number): Promise<ConnectResult> {
+  return tryConnecting(withoutBrackets(hostname), Number(port || 443), budgetMs);
+}
+
 async function callWithBestConnection(call: ApiCall, options: ApiClientOptions): Promise<ApiReply> {
   const target = call.method === 'GET' && call.reusesConnection === true ? httpUrlFrom(call.url) : undefined;
   if (target?.protocol !== 'https:') return callOnce(call, options);
-  const pool = pools.get(options) ?? new KeptConnections();
-  pools.set(options, pool);
+  const pool = keptConnections(options);
   if (!pool.has(target) || call.checksPort !== true) return callOnce(call, options, pool.agent);
   const endS = process.uptime() + call.budgetMs / 1000;
-  const { kind } = await tryConnecting(withoutBrackets(target.hostname), Number(target.port || 443), call.budgetMs);
+  const { kind } = await tryPort(target, call.budgetMs);
   if (kind === 'silent') return lateReply(call.budgetMs);
   const budgetMs = Math.max(0, 1000 * (endS - process.uptime()));
   // After a failure, a new connection reports the cause.

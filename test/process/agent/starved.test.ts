@@ -2,7 +2,7 @@
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { type AddressInfo, createServer as createSocketServer } from 'node:net';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { httpGet } from '../../../src/agent/http-peers.ts';
+import { httpGet } from '../../../src/agent/http-get.ts';
 import { probePostgres } from '../../../src/agent/probe-postgres.ts';
 import { SystemClock } from '../../../src/agent/system-clock.ts';
 import { apiClient } from '../../../src/api/client.ts';

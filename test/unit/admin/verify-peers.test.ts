@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { httpGet } from '../../../src/agent/http-peers.ts';
+import { httpGet } from '../../../src/agent/http-get.ts';
 import { peerAccessOf } from '../../../src/config/peer-access.ts';
 import { createAuthority, issueCertificate } from '../../../src/features/admin/tls/authority.ts';
 import { decodeOver } from '../config/written-config.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { httpGet } from '../../../src/agent/http-peers.ts';
+import { httpGet } from '../../../src/agent/http-get.ts';
 import { lookupFailure, rememberNames } from '../../../src/system/remembered-names.ts';
 
 const at = (address: string) => (): Promise<LookupAddress[]> => Promise.resolve([{ address, family: 4 }]);

@@ -3,7 +3,9 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { type AddressInfo, Server } from 'node:net';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { httpGetOften } from '../../../src/agent/http-get.ts';
 import { type ApiCall, apiClient } from '../../../src/api/client.ts';
+import { patienceOf } from '../../../src/system/after-reading.ts';
 import { makeCertificates } from '../../support/certificates.ts';
 
 const certificates = makeCertificates();
@@ -24,7 +26,9 @@ async function member() {
   const callApi = apiClient({ caFile: certificates.ca });
   const call = (more?: Partial<ApiCall>) =>
     callApi({ method: 'GET', url, budgetMs: 5_000, reusesConnection: true, ...more });
-  return { server, faults, call, first: await call() };
+  const access = { caFile: certificates.ca };
+  const probe = (budgetMs = 5_000) => httpGetOften(url, budgetMs, access);
+  return { server, faults, call, probe, first: await call() };
 }
 
 test('only a GET that asks for it reuses a connection', async () => {
@@ -66,4 +70,26 @@ test('a reused connection that is silent is late, and is not used again', async 
   const next = await call();
   expect(next).toMatchObject({ kind: 'answered' });
   expect(next).not.toEqual(first);
+});
+
+test('a probe reuses its connection, also after the time limit of the last one has passed', async () => {
+  const { probe } = await member();
+  const first = await probe();
+  expect(first).toMatchObject({ kind: 'ok' });
+  expect(await probe(500)).toEqual(first);
+  await once(patienceOf(500), 'abort');
+  expect(await probe()).toEqual(first);
+});
+
+test('a probe on a reused connection tells a hung, a restarted and a closed port apart', async () => {
+  const { server, faults, probe } = await member();
+  await probe();
+  faults.push('hang');
+  expect(await probe(200)).toMatchObject({ kind: 'silent', wasConnected: true });
+  await probe();
+  faults.push('close');
+  expect(await probe()).toMatchObject({ kind: 'ok' });
+  await probe();
+  Server.prototype.close.call(server);
+  expect(await probe()).toEqual({ kind: 'silent', why: expect.stringContaining('ECONNREFUSED') });
 });
