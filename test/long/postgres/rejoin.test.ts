@@ -292,3 +292,41 @@ describe('two timelines with the same number and the same start', () => {
     expect(recorded).toMatchObject({ verdict: 'none' });
   });
 });
+
+describe('a former primary whose diverged WAL is left only in its own archive', () => {
+  const bench = new PostgresBench();
+  afterAll(() => bench.close());
+
+  test('is rewound with the restore_command that it has only as a standby', async () => {
+    const archive = bench.directory('archive');
+    const archiving = { archive_mode: 'on', archive_command: `cp %p ${archive}/%f`, wal_keep_size: 0 };
+    const settings = { ...SETTINGS, parameters: { ...SETTINGS.parameters, ...archiving } };
+    const a = await bench.member('a', { recoveryConf: { restore_command: `cp ${archive}/%f %p` } });
+    await a.done({ kind: 'bootstrap', settings });
+    await a.done({ kind: 'startPrimary', settings });
+    const b = await bench.standby('b', a);
+    await b.done({ kind: 'cutOff', settings: SETTINGS });
+    await b.done({ kind: 'promote', term: 2, aboveTimeline: 1, settings: SETTINGS });
+    await b.done({ kind: 'checkpoint' });
+    await b.server.createSlot('a', 2_000);
+    await a.sql("SELECT pg_drop_replication_slot('b')", 'CREATE TABLE discarded ()');
+    const [row] = await a.sql('SELECT pg_walfile_name(pg_current_wal_lsn()) AS name');
+    await eventually('the segment has left pg_wal', async () => {
+      await a.sql('INSERT INTO discarded DEFAULT VALUES', 'SELECT pg_switch_wal()', 'CHECKPOINT');
+      return !existsSync(join(a.options.dataDir, 'pg_wal', String(row?.['name'])));
+    });
+    await a.done({ kind: 'stop', mode: 'fast', checkpointFirst: false, why: 'test' });
+    await a.server.applySettings({ ...settings, syncNames: 'b' }, 2_000);
+    const rewinding = { kind: 'rewind', settings, record: (await a.done(recording(b))).recorded?.id ?? '' } as const;
+
+    const unreachable = { ...b.asTarget('a'), upstream: a.asTarget(undefined).upstream };
+    expect(await a.run({ ...rewinding, from: unreachable })).toMatchObject({ wasUnreached: true });
+    const conf = readFileSync(join(a.options.dataDir, 'postgresql.conf'), 'utf8');
+    expect(conf).toContain("synchronous_standby_names = 'b'");
+
+    await a.done({ ...rewinding, from: b.asTarget('a') });
+    await a.done({ kind: 'startStandby', follow: b.asTarget('a'), settings });
+    await a.streams();
+    expect(await a.sql("SELECT to_regclass('discarded') AS found")).toEqual([{ found: null }]);
+  });
+});

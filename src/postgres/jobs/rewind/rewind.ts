@@ -2,6 +2,7 @@ import type { Job, JobFacts } from '../../../core/model/job.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { keepLogs } from './keep-logs.ts';
 import { readyRemote } from './remote-source.ts';
+import { provideRestoreCommand } from './restore-command.ts';
 import { assertChecksumsFit } from './same-checksums.ts';
 import { archiveReady, fetchFromArchive, serverSetting } from '../archiving/archive-ready.ts';
 import { copyToolEnvironment, runDataWriter } from '../context/copy-programs.ts';
@@ -74,6 +75,7 @@ async function prepare(context: JobContext, job: Rewind): Promise<void> {
     await keepBacklog(context, 'replaced');
     await assertChecksumsFit(context, job.from);
     await saveOwnFiles(context);
+    await provideRestoreCommand(context, job.settings);
   } finally {
     await logs;
   }
