@@ -261,6 +261,8 @@ export interface Options {
   readonly faultLengthMs: number;
   /** Mean time between pauses of the processes on one machine. Absent: no pauses. */
   readonly pausesEveryMs?: number;
+  /** A seed keeps its periods as a standby cluster, which a run with a mutant's options otherwise lacks. */
+  readonly keepsStandbyPeriods?: true;
   /** Probability that a fault targets the leader instead of a random member. */
   readonly leaderBias: number;
   readonly memberSlotsTtlS: number;

@@ -138,7 +138,10 @@ async function injectAndRepair(
   // A mutant must be caught by its own faults alone.
   const isMixed = request.mutant === undefined && options.walDamage === undefined;
   const rare = isMixed ? new RareFaults(cluster, new Chance(options.seed ^ 0x3c6ef372)) : undefined;
-  const standbyPeriods = isMixed ? new StandbyPeriods(cluster, new Chance(options.seed ^ 0x27d4eb2f)) : undefined;
+  const standbyPeriods =
+    isMixed || options.keepsStandbyPeriods
+      ? new StandbyPeriods(cluster, new Chance(options.seed ^ 0x27d4eb2f))
+      : undefined;
   const pauses = new ProgramPauses(cluster, new Chance(options.seed ^ 0x165667b1));
   const upgrading = upgrades(cluster, new Chance(options.seed ^ 0x1f83d9ab));
   const restarts = restartsUnderGrant(cluster, new Chance(options.seed ^ 0x5be0cd19));

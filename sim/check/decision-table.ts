@@ -165,7 +165,7 @@ export const DECISION_TABLE: Readonly<Record<ModeSituation, Readonly<Record<Serv
       held: rules('Y10 Y55 Y70 C20 L30 L32 L35 S30 S35 L40 C30 C40 C50 M50 C60 C70 C90'),
       named: rules('L10'),
       other: rules('Y20 M20 R20 R22 R30 R40 R60 M50 R80 R50 R85 R90'),
-      nobody: rules('Y80 V02 V10 V20 V30 V45 V46 V47 V50 V60 V65 V80'),
+      nobody: rules('Y78 Y80 V02 V10 V20 V30 V45 V46 V47 V50 V60 V65 V80'),
       unknown: rules('Y55'),
     },
     starting: {

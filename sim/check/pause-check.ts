@@ -69,13 +69,18 @@ export class PauseCheck {
   private checkTaker(name: string, ledger: Ledger): void {
     if (ledger.named === name || this.isPrimary(name)) return;
     const { fail } = this.context;
-    // An operator may stop a primary while its request is in flight. Its marker still shows that it was a primary.
-    const wasPrimary = ledger.marks.has(name) && this.context.hosts.get(name)?.server === undefined;
-    if (ledger.isPaused && !wasPrimary)
+    if (ledger.isPaused && !this.keepsRole(name, ledger))
       fail('I9', `${name} acquires the leader lock in maintenance mode as a standby, without a request`);
     const last = ledger.terms.at(-1)?.name;
     if (last !== undefined && last !== name && ledger.marks.has(last) && this.commitsWithout(last, name, ledger))
       fail('I9', `${name} acquires the leader lock while ${last}, unguarded, runs as a primary`);
+  }
+
+  /** A standby leader follows the source. A primary that an operator stopped while its request was in flight still has its marker. */
+  private keepsRole(name: string, ledger: Ledger): boolean {
+    const server = this.context.hosts.get(name)?.server;
+    if (server === undefined) return ledger.marks.has(name);
+    return ledger.isStandbyCluster && server.follow?.remote !== undefined;
   }
 
   /** If it waits for the taker, or only for members of /sync, I1 and I2 check instead that it acknowledges nothing more. */

@@ -23,3 +23,15 @@ test('the replicas wait for an unguarded primary (V48), which acquires the lock 
   }
   expect(unused).toEqual([]);
 });
+
+test('a paused standby cluster gets its leader back (Y78), which is not promoted in that term', async () => {
+  const options: typeof mutant.options = (chosen) => ({ ...mutant.options(chosen), keepsStandbyPeriods: true });
+  let acquisitions = 0;
+  // These seeds have periods as a standby cluster.
+  for (let seed = 3; seed < 8 * SEEDS_MAX && acquisitions < 5; seed += 8) {
+    const { violation, rules, undecided } = await simulate({ seed, mutant: { ...mutant, options }, isControl: true });
+    expect({ seed, violation, undecided }).toEqual({ seed, violation: undefined, undecided: new Set() });
+    acquisitions += rules.get('Y78') ?? 0;
+  }
+  expect(acquisitions).toBeGreaterThan(0);
+});

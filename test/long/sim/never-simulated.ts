@@ -32,6 +32,7 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
     'Y28',
     'a lock is lost in pause only where a restart ends at the same moment; test/unit/core/paused.test.ts tests the rule',
   ],
+  ['Y78', 'only test/long/sim/maintenance.test.ts pauses a standby cluster'],
   ['Y70', 'the operator stops PostgreSQL before starting it as a standby, and the stop is seen first'],
   ['G40', "agents bootstrap every seed's cluster; test/unit/core/conversion.test.ts tests the rule"],
   ...'F04 F05 F06 F07 K10 V22 V25'

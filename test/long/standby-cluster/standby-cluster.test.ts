@@ -218,6 +218,21 @@ describe('a standby cluster', () => {
     expect(await withRole(near, 'standby_leader')).toBe(near.member('n2'));
   });
 
+  test('gets its standby leader back when that agent restarts in maintenance mode', async () => {
+    const n2 = near.member('n2');
+    const receiver = () => n2.sql('select pid from pg_stat_wal_receiver');
+    const before = await receiver();
+    expect((await near.ctl('pause', '--wait')).code).toBe(0);
+    n2.signal('SIGTERM');
+    await n2.exited();
+    n2.start();
+    await until('n2 has acquired the lock again', async () => (await n2.log()).includes('rule=Y78'));
+    await until('n2 leads', async () => (await n2.api('/standby_leader')).status === 200);
+    expect((await near.ctl('resume', '--wait')).code).toBe(0);
+    expect(await withRole(near, 'standby_leader')).toBe(n2);
+    expect(await receiver()).toEqual(before);
+  });
+
   test('D6: fails over to the remaining member', async () => {
     await near.member('n2').killNode();
     await until('n1 leads', async () => (await near.member('n1').api('/standby_leader')).status === 200, 60_000);

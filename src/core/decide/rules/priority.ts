@@ -27,6 +27,7 @@ import * as suspend from './lease/suspend.ts';
 import * as watchdog from './lease/watchdog.ts';
 import * as paused from './maintenance/paused.ts';
 import * as resume from './maintenance/resume.ts';
+import * as standbyLock from './maintenance/standby-lock.ts';
 import * as beforeStop from './operator/before-stop.ts';
 import * as overwrite from './operator/overwrite.ts';
 import * as restart from './operator/restart.ts';
@@ -169,6 +170,7 @@ export const RULES: readonly Rule[] = [
   rule('Y65', 'maintenance mode: release the leader lock of a stopped primary', paused.releaseStopped),
   rule('Y70', 'maintenance mode: release the leader lock of a primary that was demoted by hand', paused.releaseDemoted),
   rule('Y75', 'maintenance mode: do not start or bootstrap PostgreSQL', paused.leaveDown),
+  rule('Y78', 'maintenance mode: acquire the free leader lock for a standby that follows the remote cluster', standbyLock.acquireLock),
   rule('Y80', 'maintenance mode: hold no election without a requested candidate', paused.holdNoElection),
   rule('U10', 'continue as primary while etcd is unreachable', noEtcd.stayPrimary),
   rule('U15', 'restart a primary under its lease while etcd is unreachable', noEtcd.restartPrimary),

@@ -14,6 +14,7 @@ import { syncOfPrimary, takeOverOf } from '../../actions/take-over.ts';
 import { type Context, memberOf } from '../../context/context.ts';
 import { LIMITS } from '../../context/limits.ts';
 import type { Ruling } from '../../context/ruling.ts';
+import { namedInPause } from '../../questions/election/named-in-pause.ts';
 import { UNKNOWN_MAP } from '../../questions/lease/failsafe.ts';
 import { adoptedLeaseMs } from '../../questions/lease/lease-length.ts';
 import { isSystemId, localSystemId } from '../../questions/server/system-id.ts';
@@ -187,12 +188,6 @@ function whyAnotherMemberFirst(ctx: Context, view: ClusterView): string | undefi
 function replacedProblem({ me }: Context, view: ClusterView, timeline: number): Problem | undefined {
   const successor = namedInPause(view) === me ? undefined : whoLedSince(me, view, timeline);
   return successor === undefined ? undefined : HA_ERRORS.replacedPrimaryInPause({ successor, member: me });
-}
-
-/** The candidate of an immediate request. A scheduled request waits until maintenance mode ends. */
-function namedInPause({ failover }: ClusterView): string | undefined {
-  const { candidate, scheduledAt } = failover.value ?? {};
-  return scheduledAt === undefined ? candidate : undefined;
 }
 
 function isMarked({ unguarded }: ClusterView, name: string): boolean {
