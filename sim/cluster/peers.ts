@@ -69,6 +69,11 @@ export class SimPeers implements Peers {
     });
   }
 
+  /** Only Patroni members are woken, and none is simulated. */
+  wake(): Promise<void> {
+    return Promise.resolve();
+  }
+
   heartbeat(apiUrl: string, sink: BeatSink, budgetMs: number): { close(): void } {
     const line = new HeartbeatLine(this.cluster, this.process, sink);
     const other = this.cluster.members.find((each) => each.name === hostOf(apiUrl));

@@ -110,6 +110,7 @@ export function asking(peers: Peers, ask: Ask): Peers {
     probe: (apiUrl, budgetMs) => peers.probe(apiUrl, budgetMs),
     askFailsafe: ask,
     forgetFailsafe: (apiUrl, request, budgetMs) => peers.forgetFailsafe(apiUrl, request, budgetMs),
+    wake: (apiUrl, budgetMs) => peers.wake(apiUrl, budgetMs),
     heartbeat: (apiUrl, sink, budgetMs) => peers.heartbeat(apiUrl, sink, budgetMs),
     probePostgres: (where, budgetMs) => peers.probePostgres(where, budgetMs),
   };

@@ -47,6 +47,11 @@ export class HttpPeers implements Peers {
     if (url !== undefined) await apiClient(this.access)({ method: 'DELETE', url, body: forgetBody(request), budgetMs });
   }
 
+  async wake(apiUrl: string, budgetMs: number): Promise<void> {
+    const url = withPath(apiUrl, '/wakeup');
+    if (url !== undefined) await apiClient(this.access)({ method: 'POST', url, budgetMs });
+  }
+
   heartbeat(apiUrl: string, sink: BeatSink, budgetMs: number): HeartbeatStream {
     return heartbeatClient(this.access)(apiUrl, sink, budgetMs);
   }

@@ -38,6 +38,8 @@ const GUARDED = { isUnsafe: true, body: 'none' } as const;
 const UNSAFE = { isUnsafe: true, body: 'required' } as const;
 /** Switchover requests are validated against a recent snapshot, which includes the effect of earlier requests. */
 const REQUEST_AGE_MS = 500;
+/** Asking for a snapshot this recent is what starts the cycle. */
+const WAKEUP_AGE_MS = 100;
 
 const CITUS = {
   method: 'POST',
@@ -107,6 +109,15 @@ const ENDPOINTS = [
     doc: 'Sent by the leader to withdraw its failsafe requests once etcd is reachable again.',
     isForMembers: true,
     handle: deleteFailsafe,
+  },
+  {
+    method: 'POST',
+    path: '/wakeup',
+    ...GUARDED,
+    maxAgeMs: WAKEUP_AGE_MS,
+    doc: 'Sent by a new Patroni leader. Starts a cycle of the HA loop, unless one has just run.',
+    isForMembers: true,
+    handle: () => text(200, 'OK'),
   },
   {
     method: 'PATCH',

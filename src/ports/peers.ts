@@ -56,6 +56,8 @@ export interface Peers {
   askFailsafe(apiUrl: string, request: GrantRequest, budgetMs: number): Promise<GrantAnswer>;
   /** Sends DELETE /failsafe, which Patroni does not support. Delivery is optional, because a grant expires by itself. */
   forgetFailsafe(apiUrl: string, request: ForgetRequest, budgetMs: number): Promise<void>;
+  /** Sends POST /wakeup. Delivery is optional, because the member also finds the new leader in etcd. Never rejects. */
+  wake(apiUrl: string, budgetMs: number): Promise<void>;
   /**
    * Listens to the heartbeat of the member at `apiUrl`, which must start within `budgetMs`. Invalid lines are skipped, and a stream
    * that is not a heartbeat is ended. Never throws.

@@ -9,6 +9,7 @@ export const BUDGETS = {
   /** For the orders that leadership depends on. It allows for a guard that is not scheduled for a moment. */
   guardOrder: 1_000,
   probe: 1_000,
+  wakeup: 2_000,
   /** A login to another member's PostgreSQL and two statements. */
   inspect: 2_000,
   /** For a leader whose heartbeat is overdue: opening the heartbeat stream, probing PostgreSQL, and reading the lease's age from etcd. */

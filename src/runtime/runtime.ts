@@ -14,6 +14,7 @@ import type { Keys } from '../core/layout/keys.ts';
 import { type Problem, problemFields } from '../errors/problem.ts';
 import type { RefuseConfig } from '../core/config-change/new-refusals.ts';
 import type { RuntimeApi } from '../ports/runtime-api.ts';
+import { BUDGETS } from './budgets.ts';
 import { OperatorRequests } from './operator/operator-requests.ts';
 import type { StepContext } from './execute/step-context.ts';
 import { execute, type Undone } from './execute/index.ts';
@@ -233,11 +234,16 @@ class Agent implements Runtime {
     // Publish before the steps run, unless one of them uses the member key itself.
     const isFirst = !plan.steps.some((step) => WRITES_MEMBER.has(step.kind));
     if (isFirst) publisher.publish(memberValue);
+    this.wakePeers(plan);
     this.undone = await execute(plan.steps, this.context);
     // A release has published a later state than the plan's.
     const hasReleased = this.undone === undefined && plan.steps.some((step) => step.kind === 'releaseKey');
     if (!isFirst && !this.exited) publisher.publish(hasReleased ? undefined : memberValue);
     return this.undone;
+  }
+
+  private wakePeers({ wakePeers = [] }: Decision['plan']): void {
+    for (const { apiUrl } of wakePeers) void this.parts.peers.wake(apiUrl, BUDGETS.wakeup);
   }
 
   /** Caches the encoding. The core returns the same object while the data is unchanged. */

@@ -18,6 +18,7 @@ const AGENT_ROUTES: AccessTable = {
   'GET /failsafe': 'anyone',
   'POST /failsafe': 'login',
   'DELETE /failsafe': 'login',
+  'POST /wakeup': 'login',
   'PATCH /config': 'login',
   'PUT /config': 'login',
   'POST /switchover': 'login',

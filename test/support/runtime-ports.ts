@@ -277,6 +277,10 @@ export class FakePeers implements Peers {
     return Promise.resolve();
   }
 
+  wake(): Promise<void> {
+    return Promise.resolve();
+  }
+
   /** The requested streams, and whether each has been closed. */
   readonly streams: { readonly apiUrl: string; readonly sink: BeatSink; isClosed: boolean }[] = [];
   /** The result of probing PostgreSQL. */

@@ -108,6 +108,7 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
       .partial(),
     answers: { 200: 'Started.' },
   },
+  'POST /wakeup': { answers: { 200: '`OK`' } },
   'POST /sigterm': { answers: { 202: '`shutdown scheduled`' } },
   'POST /citus': CITUS,
   'POST /mpp': CITUS,

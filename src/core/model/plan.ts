@@ -266,6 +266,8 @@ export interface Plan {
   readonly probe: readonly PeerAddress[];
   /** The members whose agents to check every few seconds. Those that fail appear in `Observation.silentAgents`. */
   readonly checkAgents?: readonly PeerAddress[];
+  /** The members to send POST /wakeup to, in the background and without retries. */
+  readonly wakePeers?: readonly PeerAddress[];
   /** Another member's PostgreSQL to inspect in the background; the result appears in later observations. */
   readonly inspect?: Upstream | undefined;
   /** The standby's health checks also count its locks; see `ServerHealth.freeAtLsn`. */

@@ -63,6 +63,7 @@ const LINES: readonly (readonly [string, string, number, string | undefined, Reg
   ['DELETE /restart', '', 200, TEXT, /^scheduled restart deleted$/],
   ['POST /reinitialize', '', 503, TEXT, /^I am the leader, can not reinitialize$/],
   ['POST /reload', '', 202, TEXT, /^reload scheduled$/],
+  ['POST /wakeup', '', 200, TEXT, /^OK$/],
   ['POST /sigterm', '', 202, TEXT, /^shutdown scheduled$/],
   ['POST /citus', '{"type":"after_promote"}', 200, TEXT, /^OK$/],
   ['POST /mpp', '{"type":"after_promote"}', 200, TEXT, /^OK$/],

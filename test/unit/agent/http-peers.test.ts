@@ -15,5 +15,6 @@ test.each(['ftp://b/patroni', 'foo:bar', 'file:///etc/passwd', 'http://[::1', ''
     expect(end).toBe('silent');
     expect(await peers.askFailsafe(apiUrl, asked, 1_000)).toMatchObject({ kind: 'refused' });
     await peers.forgetFailsafe(apiUrl, { name: 'a', scope: 's', to: 'b', term: 1, upTo: 1 }, 1_000);
+    await peers.wake(apiUrl, 1_000);
   },
 );

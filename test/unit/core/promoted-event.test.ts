@@ -1,7 +1,17 @@
 import { expect, test } from 'vitest';
 import { decide } from '../../../src/core/decide/decide.ts';
 import type { FinishedJob } from '../../../src/core/model/job.ts';
-import { held, memory, NOW_MS, observation, postgres } from '../../support/core-builders.ts';
+import {
+  held,
+  leaderKey,
+  member,
+  memory,
+  NOW_MS,
+  observation,
+  patroniMember,
+  postgres,
+  view,
+} from '../../support/core-builders.ts';
 
 const SETTINGS = { parameters: {}, pgHba: undefined, pgIdent: undefined, syncNames: undefined, managesSync: false };
 const PROMOTION: FinishedJob = {
@@ -34,4 +44,27 @@ test('records how long ago the lock was acquired, the promotion was requested an
 test('omits what the job did not report', () => {
   const ended: FinishedJob = { ...PROMOTION, outcome: { kind: 'done', facts: {} } };
   expect(evidenceOf(ended)).toEqual({ tookMs: 120, reign: 10, keyAgoMs: 200 });
+});
+
+test('wakes the Patroni members that will stream from this one, once the promotion has succeeded', () => {
+  const members = [
+    member('a', { role: 'primary' }),
+    member('kornak'),
+    patroniMember('direct'),
+    patroniMember('cascaded', { tags: { replicatefrom: 'direct' } }),
+    patroniMember('orphan', { tags: { replicatefrom: 'gone' } }),
+    patroniMember('archive', { tags: { nostream: true } }),
+  ];
+  const woken = (ended: FinishedJob | undefined) => {
+    const obs = observation({
+      postgres: postgres(),
+      lease: held(),
+      cluster: view({ leader: leaderKey('a'), members }),
+      ended,
+    });
+    return decide(obs, memory()).plan.wakePeers?.map(({ name }) => name);
+  };
+  expect(woken(PROMOTION)).toEqual(['direct', 'orphan']);
+  expect(woken({ ...PROMOTION, outcome: { kind: 'failed', why: 'a test' } })).toEqual([]);
+  expect(woken(undefined)).toEqual([]);
 });

@@ -16,6 +16,7 @@ import { checkWork } from '../questions/server/successor-check.ts';
 import { archiveUse, leaderTimeline } from './archive-use.ts';
 import { grantVerdict } from './grant-verdict.ts';
 import { heartbeatOf } from './heartbeat.ts';
+import { peersToWake } from './peers-to-wake.ts';
 
 interface Outputs {
   readonly published: NonNullable<Memory['published']>;
@@ -45,6 +46,7 @@ export function planOf(ctx: Context, after: Context, ruling: Ruling, { published
     publish: published.data,
     probe,
     checkAgents: agentsToCheck(ctx),
+    wakePeers: peersToWake(ctx),
     inspect: serverToInspect(ctx),
     ...checkWork(ctx),
     archive: archiveUse(ctx),
