@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { PATRONI } from '../../../src/local/cluster/product.ts';
 import { CountingWriter } from '../../../lab/writer/counting-writer.ts';
 import { prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { fitForPatroni, patroniCommand, patroniMissing } from '../../support/patroni-member.ts';
@@ -10,14 +11,22 @@ const title = `one Patroni member in a Kornak cluster${missing === undefined ? '
 const TTL_S = 20;
 const PATIENCE_MS = 120_000;
 const BATCH = 200;
+/** Debian's Patroni has neither quorum mode nor sites. KORNAK_TEST_PATRONI selects one that has. */
+const HAS_QUORUM_AND_SITES = Number(/\d+/.exec(PATRONI.version())?.[0]) >= 5;
+const PLACES: Readonly<Record<string, Record<string, unknown>>> = {
+  k1: { site: 'east' },
+  p1: { site: 'east', tags: { failover_priority: 2 } },
+  k2: { site: 'west' },
+};
 
 /** p1 runs Patroni, and the other members run Kornak. */
-async function mixedCluster(members: readonly string[], isSync: boolean): Promise<TestCluster> {
+async function mixedCluster(members: readonly string[], mode: boolean | 'quorum'): Promise<TestCluster> {
   const cluster = await prepareCluster({
     members,
     // A busy machine must not fail over by itself meanwhile.
-    dcs: { ttl: TTL_S, loop_wait: 1, retry_timeout: 3, synchronous_mode: isSync, kornak: { leader_ttl: 6 } },
+    dcs: { ttl: TTL_S, loop_wait: 1, retry_timeout: 3, synchronous_mode: mode, kornak: { leader_ttl: 6 } },
     command: (name) => (name === 'p1' ? patroniCommand : undefined),
+    more: (name) => (mode === 'quorum' ? (PLACES[name] ?? {}) : {}),
   });
   await fitForPatroni(cluster.member('p1'));
   return cluster;
@@ -121,6 +130,65 @@ async function reportedBy(cluster: TestCluster, work: (cluster: TestCluster) => 
     throw new Error(`${String(error)}\n${await cluster.lastWords()}`, { cause: error });
   }
 }
+
+/** Waits until both replicas stream and are in /sync. With quorum 1, an election needs the votes of both. */
+async function hasQuorum(cluster: TestCluster, leader: TestMember, quorum = 1): Promise<void> {
+  await allStream(cluster);
+  const isListed = async () => {
+    const sync = await syncKey(cluster);
+    return sync?.leader === leader.name && sync.quorum === quorum && sync.sync_standby?.includes(',');
+  };
+  await until(`/sync is ${leader.name}'s and names both replicas`, isListed, PATIENCE_MS);
+}
+
+async function inQuorumMode(cluster: TestCluster): Promise<void> {
+  await startCluster(cluster);
+  const writer = new CountingWriter(cluster);
+  await writer.start();
+  let leader = cluster.member('k1');
+  const switchOver = async (how: readonly string[], quorum = 1): Promise<void> => {
+    await hasQuorum(cluster, leader, quorum);
+    const result = await cluster.ctl('switchover', '--force', ...how);
+    expect(result.stdout, result.stderr).toContain('Successfully switched over');
+    leader = await cluster.primary(PATIENCE_MS, leader);
+    await writer.acknowledges();
+  };
+  const failOver = async (): Promise<void> => {
+    const killed = leader;
+    await hasQuorum(cluster, killed);
+    await killed.killNode();
+    leader = await cluster.primary(PATIENCE_MS, killed);
+    killed.start();
+    await writer.acknowledges();
+  };
+  try {
+    for (const name of ['p1', 'k1', 'p1']) await switchOver(['--candidate', name]);
+    // Patroni switches over to a site only if the members there are enough for an election.
+    await patchConfig(leader, { synchronous_node_count: 2 });
+    await switchOver(['--site', 'west'], 0);
+    expect(leader.name).toBe('k2');
+    await patchConfig(leader, { synchronous_node_count: 1 });
+    // p1 wins a tie, but the other replica may have received more WAL.
+    for (let failovers = 0; failovers < 5 && leader.name !== 'p1'; failovers += 1) await failOver();
+    expect(leader.name).toBe('p1');
+    await failOver();
+    await hasQuorum(cluster, leader);
+  } finally {
+    await writer.stop();
+  }
+  expect(await writer.lost()).toEqual([]);
+  for (const name of ['k1', 'k2']) expect(await cluster.member(name).log()).not.toContain('/wakeup');
+}
+
+if (HAS_QUORUM_AND_SITES)
+  test('in quorum mode, switchovers and failovers work in both directions between Kornak and Patroni, without losing rows', async () => {
+    const cluster = await mixedCluster(['k1', 'p1', 'k2'], 'quorum');
+    try {
+      await reportedBy(cluster, inQuorumMode);
+    } finally {
+      await cluster.stop();
+    }
+  });
 
 describe.skipIf(missing !== undefined)(title, () => {
   let clusters: readonly [synchronous: TestCluster, asynchronous: TestCluster];
