@@ -15,11 +15,17 @@ function priorityTag(key: string, description: string): LocalInfo {
 
 const KNOWN_TAGS: readonly LocalInfo[] = [
   booleanTag('nofailover', 'This member is never promoted and never creates a cluster.'),
-  priorityTag('failover_priority', 'Among replicas with equal WAL, the highest value is promoted. 0 means nofailover.'),
+  priorityTag(
+    'failover_priority',
+    'Among replicas with equal WAL, the highest value is promoted. The site ranks above it. 0 means nofailover.',
+  ),
   booleanTag('nosync', 'This member never becomes a synchronous standby.'),
   priorityTag('sync_priority', 'The highest value is preferred as synchronous standby. 0 means nosync.'),
   booleanTag('noloadbalance', 'GET /replica returns 503.'),
-  booleanTag('clonefrom', 'New members are cloned from this member instead of the leader.'),
+  booleanTag(
+    'clonefrom',
+    'New members are cloned from this member instead of the leader, unless only the leader is in their site.',
+  ),
   { key: 'replicatefrom', types: ['text'], description: 'The member to stream from, while that member is present.' },
   booleanTag('nostream', 'This member does not stream. It gets WAL only from the archive.'),
 ];

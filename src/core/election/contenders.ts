@@ -4,9 +4,8 @@ import type { PeerStatus } from '../model/observation.ts';
 import { predatesRestore } from '../model/restore.ts';
 import type { Readiness } from '../model/readiness.ts';
 import { known, type Seen } from '../model/seen.ts';
-import { isSameSite } from '../model/sites.ts';
 import { failoverPriority, neverLeaderBecause } from '../model/tags.ts';
-import { electionOrder, type Ranked } from './order.ts';
+import { electionOrder, type Placement, placementOf, type Ranked } from './order.ts';
 import { bytesBehind, clusterTimeline, isOnOldTimeline } from './remembered.ts';
 import { containsName, currentVotes, syncSetOf } from './sync-set.ts';
 import { unlistedBar } from './unlisted.ts';
@@ -24,8 +23,8 @@ export interface RaceInput {
   readonly self?: { readonly name: string; readonly tags: Tags; readonly position: WalPosition | undefined };
 }
 
-/** A member as a candidate. */
-export interface Contender {
+/** A member as a candidate. Its site comes from its member key. */
+export interface Contender extends Placement {
   readonly name: string;
   /** The end of its WAL, if known. */
   readonly position: WalPosition | undefined;
@@ -39,8 +38,6 @@ export interface Contender {
   readonly fitness?: FitnessRank | undefined;
   /** From its vote. */
   readonly readiness?: Readiness | undefined;
-  /** Its member key shows the last leader's site. */
-  readonly isLocal?: boolean;
   /** It is in /sync, whose members together have every acknowledged commit. */
   readonly isVoter: boolean;
   /** Its lag behind the last leader position in etcd, if known. */
@@ -99,7 +96,7 @@ function unranked(name: string, input: RaceInput): Contender {
     ...at,
     priority: failoverPriority(facts.tags),
     fitness: fitnessRank(member?.data),
-    isLocal: isSameSite(member?.data.site, view.status.currentSite),
+    ...placementOf(member?.data.site, view),
     isVoter: containsName(syncSetOf(view), name),
     behindBytes,
     canVote: isSelf || member?.data.kornak !== undefined,

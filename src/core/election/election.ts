@@ -97,8 +97,8 @@ function missingOf({ view, me, votes, polled }: Race, { votesOver }: ElectionTim
 
 /** The readiness, the fitness and the site come from etcd, which is what the other members see. */
 function ownRank({ me: { name, position, priority, field }, mine }: Race): Ranked {
-  const { isLocal, fitness } = field.find((each) => each.name === name) ?? {};
-  return { name, position, priority, readiness: mine.readiness, isLocal, fitness };
+  const { isLocal, isInRequestedSite, fitness } = field.find((each) => each.name === name) ?? {};
+  return { name, position, priority, readiness: mine.readiness, isLocal, isInRequestedSite, fitness };
 }
 
 /** The eligible members that rank above this one, best first. */

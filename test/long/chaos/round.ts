@@ -106,7 +106,7 @@ async function hasClonedSince(cluster: Cluster, sizes: ReadonlyMap<Member, numbe
   const logs = await Promise.all(
     cluster.members.map(async (member) => (await member.log()).slice(sizes.get(member) ?? 0)),
   );
-  return logs.some((log) => /member\.cloned|created the replica from/.test(log));
+  return logs.some((log) => /member\.cloned|bootstrapped from/.test(log));
 }
 
 export interface RoundOrder {

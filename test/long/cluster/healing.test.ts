@@ -78,7 +78,7 @@ describe('an asynchronous cluster with a replica to clone from', () => {
     expect(stdout).toContain(`Reinitialize is completed on: ${member.name}`);
     expect(code).toBe(0);
     await followed(cluster);
-    expect(await member.log()).toContain('created the replica from c');
+    expect(await member.log()).toContain("bootstrapped from replica 'c'");
     const [record] = (await records(cluster)).filter((each) => each.member === member.name);
     expect(record).toMatchObject({ cause: 'reinitialize', state: 'recorded' });
     expect(record?.setAside).toBe(join(member.dir, aside(member)[0] ?? ''));

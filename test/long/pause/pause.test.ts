@@ -82,7 +82,7 @@ describe('a synchronous cluster of three', () => {
     const reinit = await ctl('reinit', SCOPE, replica?.name ?? '', '--from-leader', '--force', '--wait');
     expect(reinit).toMatchObject({ code: 0 });
     expect(reinit.text).toContain(`Success: reinitialize for member ${replica?.name}`);
-    expect(await replica?.log()).toContain(`created the replica from ${leader.name}`);
+    expect(await replica?.log()).toContain(`bootstrapped from leader '${leader.name}'`);
     await cluster.streaming();
     const before = await serverState(leader);
     const restart = await ctl('restart', SCOPE, leader.name, '--force');

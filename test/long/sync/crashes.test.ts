@@ -72,7 +72,7 @@ test('a long recovery is handed over once, and the next crash restarts in place 
   first.signal('SIGCONT');
   expect((await cluster.healthy(120_000)).name).toBe(second.name);
   expect(await writer.lost()).toEqual([]);
-  expect((await first.log()).slice(logged)).not.toContain('created the replica');
+  expect((await first.log()).slice(logged)).not.toContain('bootstrapped from');
 });
 
 test('a running recovery is killed once the standby has caught up', async () => {

@@ -582,6 +582,19 @@ describe('the clone source', () => {
     );
   });
 
+  test.each([
+    ['a local replica before a local leader', 'east', { c: 'west', d: 'east' }, 'd'],
+    ['a local replica before a remote one', 'west', { c: 'west', d: 'east' }, 'd'],
+    ['a local leader before a remote replica', 'east', { c: 'west' }, 'b'],
+    ['a remote replica before a remote leader', 'west', { c: 'north' }, 'c'],
+  ])('is %s', (_, site, offers, expected) => {
+    const replicas = Object.entries(offers).map(([name, where]) => ({ ...offer({ site: where }), name }));
+    const cluster = ledByB({ members: [member('b', { role: 'primary', timeline: 2, site }), ...replicas] });
+    const self = { ...observation().self, site: 'east' };
+    for (const random of [0, 0.99])
+      expect(ruled({ postgres: empty, cluster, self, random }).job).toMatchObject({ from: { member: expected } });
+  });
+
   test('is the leader on request, and after a failure', () => {
     const asked = { reclone: { cause: 'reinitialize', why: 'w', fromLeader: true } } as const;
     expect(source(withOffer(offer()), asked)[0]).toBe('b');

@@ -49,6 +49,7 @@ function lead(request: FailoverRequest | undefined, moment: Moment = {}, before?
     postgres: primary({ flushLsn: at(flushed), senders }),
     lease: held(10, { deadlineMs: nowMs + 4_000 }),
     peers: new Map(moment.isUnanswered === true ? [] : answers),
+    self: { ...observation().self, site: 'east' },
     cluster: view({
       leader: leaderKey('a'),
       failover: { value: request, revision },
@@ -62,7 +63,12 @@ function lead(request: FailoverRequest | undefined, moment: Moment = {}, before?
   );
 }
 
-const STATUS = { optime: at(1000), slots: { a: at(1000), b: at(900), c: at(900) }, retainSlots: ['a', 'b', 'c'] };
+const STATUS = {
+  currentSite: 'east',
+  optime: at(1000),
+  slots: { a: at(1000), b: at(900), c: at(900) },
+  retainSlots: ['a', 'b', 'c'],
+};
 const TO_B = { leader: 'a', candidate: 'b' };
 const AWAY = { leader: 'a' };
 const ONLY_C = { b: 500, c: 1000 };
@@ -110,8 +116,11 @@ describe('a switchover', () => {
     expect(lead(AWAY, { replayed: ONLY_C }).plan.steps).toMatchObject([{ value: { candidate: 'c' } }]);
   });
 
-  test('without a candidate gives a higher priority 5 s to replay', () => {
-    const members = [member('a'), member('b', { tags: { failover_priority: 2 } }), member('c')];
+  test.each([
+    ['a higher priority', { tags: { failover_priority: 2 } }, {}],
+    ["the leader's site", { site: 'east' }, { tags: { failover_priority: 2 } }],
+  ])('without a candidate gives %s 5 s to replay', (_, b, c) => {
+    const members = [member('a'), member('b', b), member('c', c)];
     const moment = { replayed: ONLY_C, cluster: { members } };
     const first = lead(AWAY, moment);
     expect(first.rule).toMatch(WAITS);

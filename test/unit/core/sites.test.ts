@@ -22,6 +22,7 @@ import {
   memory,
   NOW_MS,
   observation,
+  patroniMember,
   peerStatus,
   primary,
   RELEASED,
@@ -137,10 +138,17 @@ test('all standbys of a lost site are found dead together', () => {
 test.each<[string, Partial<ClusterView>, string]>([
   ['breaks a tie', {}, 'w1'],
   ['does not outweigh WAL', { votes: [voteOf('e1', 1001), voteOf('w1', 1000)] }, 'e1'],
+  ['outweighs failover_priority', { members: [member('e1', { tags: { failover_priority: 2 } }), placed('w1')] }, 'w1'],
+  ['gives way to a requested site', { failover: { value: { leader: 'w2', site: 'east' }, revision: 60 } }, 'e1'],
   [
-    'does not outweigh failover_priority',
-    { members: [member('e1', { tags: { failover_priority: 2 } }), placed('w1')] },
+    'comes last if another site was requested',
+    { failover: { value: { leader: 'w2', site: 'north' }, revision: 60 } },
     'e1',
+  ],
+  [
+    'counts until the leader has released the lock for another site',
+    { leader: leaderKey('w2'), failover: { value: { leader: 'w2', site: 'east' }, revision: 60 } },
+    'w1',
   ],
   ['does not admit a member outside /sync', { sync: { value: syncOf('w2', ['e1']), revision: 7 } }, 'e1'],
 ])("in an election, the last leader's site %s", (_, more, winner) => {
@@ -152,6 +160,53 @@ test.each<[string, Partial<ClusterView>, string]>([
   });
   const [first] = contenders({ view: vacant, peers: new Map(), maximumLagBytes: 1000, checkTimeline: false });
   expect(first).toMatchObject({ name: winner, rank: 1 });
+});
+
+describe('an election in which this member, in east, ties with w1', () => {
+  const formerLeader = patroniMember('b', { site: 'east', state: 'stopped' });
+  const toWest = { failover: { value: { leader: 'b', site: 'west' }, revision: 60 } };
+
+  /** The rule that decides at each of these times. w1 is alive, and never acquires the lock. */
+  function rulesAfter(times: readonly number[], keys: Partial<ClusterView>, vacancy = RELEASED): readonly string[] {
+    const cluster = view({
+      members: [placed('a'), placed('w1'), formerLeader],
+      votes: [voteOf('a', 1000), voteOf('w1', 1000)],
+      status: { ...NO_STATUS, currentSite: 'east' },
+      ...keys,
+    });
+    let mem = memory({ hasStreamed: true });
+    return times.map((afterMs) => {
+      const nowMs = NOW_MS + afterMs;
+      const peers = new Map([['w1', seen(peerStatus(), nowMs)]]);
+      const decision = decide(observation({ nowMs, postgres: standby(), vacancy, cluster, peers }), mem);
+      mem = decision.memory;
+      return decision.rule;
+    });
+  }
+
+  test('leaves the lock to w1 after a Patroni leader has released it for west, but not forever', () => {
+    expect(rulesAfter([0, 3_000, 4_000], toWest)).toEqual(['V78', 'V78', 'V80']);
+  });
+
+  test('ignores a request for west if the leader failed before it acted on it', () => {
+    const members = [placed('a'), placed('w1')];
+    expect(rulesAfter([0], { ...toWest, members }, { ...RELEASED, manner: 'expired' })).toEqual(['V80']);
+  });
+
+  test('does not let the requested site outweigh WAL or /sync', () => {
+    expect(rulesAfter([0], { ...toWest, votes: [voteOf('a', 1000), voteOf('w1', 999)] })).toEqual(['V80']);
+    expect(rulesAfter([0], { ...toWest, sync: { value: syncOf('b', ['a']), revision: 7 } })).toEqual(['V80']);
+  });
+
+  test('waits longer for the vote of w1 after a clean shutdown only if its site is preferred and it may lead', () => {
+    const last = { value: { name: 'b', term: 10, timeline: 1, lsn: at(1000), final: true }, revision: 20 };
+    const keys = { last, votes: [voteOf('a', 1000)] };
+    const status = { ...NO_STATUS, currentSite: 'west' };
+    expect(rulesAfter([0, 1_000], keys)).toEqual(['V76', 'V80']);
+    expect(rulesAfter([0, 1_000, 4_000], { ...keys, status })).toEqual(['V76', 'V76', 'V80']);
+    const failsafe = { value: { a: 'http://a' }, revision: 5 };
+    expect(rulesAfter([0, 1_000], { ...keys, status, failsafe })).toEqual(['V76', 'V80']);
+  });
 });
 
 test.each([

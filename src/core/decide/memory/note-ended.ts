@@ -8,6 +8,7 @@ import type { FinishedJob } from '../../model/job.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { RoleSeen } from '../../model/memory/server.ts';
 import type { Observation } from '../../model/observation.ts';
+import { known } from '../../model/seen.ts';
 import { holdOffMs, LIMITS } from '../context/limits.ts';
 import type { EventDraft } from '../context/ruling.ts';
 import { isCutOffAfter } from './note-cut-off.ts';
@@ -118,7 +119,7 @@ function afterRepair(mem: Memory): Memory {
   return { ...mem, syncWatch: { ...mem.syncWatch, leaving: undefined } };
 }
 
-function noteClone(before: Memory, ended: FinishedJob): Noted {
+function noteClone(before: Memory, ended: FinishedJob, obs: Observation): Noted {
   if (spaceRefusal(ended.outcome) !== undefined) return noteRefusal(before, ended);
   const mem = { ...before, asideRefused: undefined };
   if (failure(ended) !== undefined) {
@@ -145,13 +146,16 @@ function noteClone(before: Memory, ended: FinishedJob): Noted {
   };
   return {
     memory,
-    events: [event('member.cloned', clonedText(ended), ended)],
+    events: [event('member.cloned', clonedText(ended, obs), ended)],
   };
 }
 
-function clonedText({ job }: FinishedJob): string {
-  const source = job.kind === 'clone' ? job.from?.member : undefined;
-  return source === undefined ? 'restored from a backup, without a leader' : `created the replica from ${source}`;
+/** The texts that name a source are Patroni's. */
+function clonedText({ job }: FinishedJob, { cluster }: Observation): string {
+  const from = job.kind === 'clone' ? job.from : undefined;
+  if (from === undefined) return 'restored from a backup, without a leader';
+  if (from.remote !== undefined) return `bootstrapped from remote member ${from.member}`;
+  return `bootstrapped from ${known(cluster)?.leader?.name === from.member ? 'leader' : 'replica'} '${from.member}'`;
 }
 
 /** pg_rewind has not run, so the data is intact. The divergence is recorded again, because its record may be what was missing. */

@@ -166,7 +166,7 @@ async function readLogs({ cluster, primary }: Survivor, { logs: from, timeline: 
   const events = logs.flatMap(({ name, log }) => eventsOf(name, log));
   return {
     roles: explainRoles([...new Set(begun)], events),
-    hasCloned: logs.some(({ log }) => /member\.cloned|created the replica from/.test(log)),
+    hasCloned: logs.some(({ log }) => /member\.cloned|bootstrapped from/.test(log)),
   };
 }
 

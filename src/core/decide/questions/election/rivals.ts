@@ -1,7 +1,8 @@
 import type { Contender } from '../../../election/contenders.ts';
+import { comparePreference } from '../../../election/order.ts';
 import { holdsEverything, rememberedOf } from '../../../election/remembered.ts';
 import { isLessFit, isWorseThan } from '../../../model/fitness.ts';
-import { failoverPriority, isNeverLeader } from '../../../model/tags.ts';
+import { isNeverLeader } from '../../../model/tags.ts';
 import { type Context, memberOf } from '../../context/context.ts';
 import { formerLeader, positionOf, type Vacant } from './vacant.ts';
 
@@ -36,18 +37,24 @@ function isAlive(ctx: Context, it: Vacant, name: string): boolean {
   );
 }
 
-/** Live replicas that would win the election against this member if they have more WAL, or as much and a higher priority or fitness. */
+/** Every replica in a site shares its preference, so one that seems unable to lead must not prolong the election for that alone. */
+function isPreferred(other: Contender, self: Contender): boolean {
+  return comparePreference(other, self) < 0 && (other.bars.length === 0 || other.priority > self.priority);
+}
+
+/** Live replicas that would win the election against this member if they have more WAL, or as much and a better site, priority or fitness. */
 export function liveRivals(ctx: Context, it: Vacant, field: readonly Contender[]): readonly string[] {
   const hasAll = holdsEverything(it.view, positionOf(it.standby));
-  const ownPriority = failoverPriority(ctx.obs.self.tags);
+  const self = field.find(({ name }) => name === ctx.me);
   const own = memberOf(ctx, ctx.me)?.data;
-  const mayWinTie = (name: string, priority: number): boolean =>
-    priority > ownPriority || isWorseThan(own, memberOf(ctx, name)?.data);
-  const isRival = ({ name, priority }: Contender): boolean => {
+  const mayWinTie = (other: Contender): boolean =>
+    isPreferred(other, self ?? other) || isWorseThan(own, memberOf(ctx, other.name)?.data);
+  const isRival = (other: Contender): boolean => {
+    const { name } = other;
     const data = memberOf(ctx, name)?.data;
     if (name === ctx.me || name === departedLeader(ctx, it) || data?.state !== 'running') return false;
     if (data.role === 'primary' || isNeverLeader(data.tags) || isLessFit(data, own)) return false;
-    return (!hasAll || mayWinTie(name, priority)) && isAlive(ctx, it, name);
+    return (!hasAll || mayWinTie(other)) && isAlive(ctx, it, name);
   };
   return field.filter(isRival).map(({ name }) => name);
 }

@@ -1,5 +1,6 @@
 import { isDamaged } from '../../../model/fitness.ts';
 import type { FollowTarget } from '../../../model/job.ts';
+import { isSameSite } from '../../../model/sites.ts';
 import { type Context, followTarget, isTagged, memberOf } from '../../context/context.ts';
 
 /** A replica that streams on the leader's timeline. A copy of it contains nothing that the leader lacks. */
@@ -11,15 +12,21 @@ export function isCloneSource(ctx: Context, name: string): boolean {
   return follows && (leaderTimeline === undefined || data.timeline === leaderTimeline);
 }
 
-/** The undamaged replicas tagged `clonefrom`. A damaged page fails pg_basebackup, so a damaged leader also gives way to untagged ones. */
+/**
+ * The undamaged replicas tagged `clonefrom`, unless only the leader is in this member's site. A damaged page fails pg_basebackup, so a
+ * damaged leader also gives way to untagged ones.
+ */
 function preferredSources(ctx: Context, leader: string): readonly string[] {
+  const isLocal = (name: string): boolean => isSameSite(memberOf(ctx, name)?.data.site, ctx.obs.self.site);
+  const nearest = (names: readonly string[]): readonly string[] =>
+    names.some(isLocal) ? names.filter(isLocal) : names;
   const intact = (ctx.view?.members ?? []).filter(({ name, data }) => isCloneSource(ctx, name) && !isDamaged(data));
-  const tagged = intact.filter(({ name }) => isTagged(ctx, name, 'clonefrom'));
-  if (tagged.length > 0 || !isDamaged(memberOf(ctx, leader)?.data)) return tagged.map(({ name }) => name);
+  const tagged = nearest(intact.map(({ name }) => name).filter((name) => isTagged(ctx, name, 'clonefrom')));
+  if (!isDamaged(memberOf(ctx, leader)?.data)) return isLocal(leader) ? tagged.filter(isLocal) : tagged;
+  if (tagged.length > 0) return tagged;
   // The leader may no longer have the WAL that a copy of a delayed replica needs.
-  return intact
-    .filter(({ data }) => (data.kornak?.unfit ?? data.kornak?.replayStall) === undefined)
-    .map(({ name }) => name);
+  const current = intact.filter(({ data }) => (data.kornak?.unfit ?? data.kornak?.replayStall) === undefined);
+  return nearest(current.map(({ name }) => name));
 }
 
 /**

@@ -1,4 +1,4 @@
-import { compareRanked } from '../../../election/order.ts';
+import { comparePreference, compareRanked } from '../../../election/order.ts';
 import { containsName } from '../../../election/sync-set.ts';
 import type { FailoverRequest } from '../../../model/cluster.ts';
 import {
@@ -61,11 +61,16 @@ function quorumFor({ view }: Context, { site }: FailoverRequest): number {
   return site === undefined ? (view?.sync.value.quorum ?? 0) : 0;
 }
 
-/** A moment of replay lag does not outweigh failover_priority. */
+function preferenceOf(ctx: Context, name: string): { readonly priority: number; readonly isLocal: boolean } {
+  const isLocal = isSameSite(memberOf(ctx, name)?.data.site, ctx.obs.self.site);
+  return { priority: failoverPriority(tagsOf(ctx, name)), isLocal };
+}
+
+/** A moment of replay lag does not outweigh the site or failover_priority. */
 function firstReplayed(ctx: Context, best: string, available: readonly string[]): Successor {
-  const priorityOf = (name: string): number => failoverPriority(tagsOf(ctx, name));
+  const isAsGood = (name: string): boolean => comparePreference(preferenceOf(ctx, name), preferenceOf(ctx, best)) <= 0;
   const isEarly = ctx.nowMs - (ctx.mem.replayTarget?.sinceMs ?? ctx.nowMs) < LIMITS.preferredReplayMs;
-  const names = isEarly ? available.filter((name) => priorityOf(name) >= priorityOf(best)) : available;
+  const names = isEarly ? available.filter((name) => isAsGood(name)) : available;
   const shortfalls = names.map((name) => replayShortfall(ctx, name));
   const name = names[shortfalls.indexOf(undefined)];
   return name === undefined ? { kind: 'replaying', why: shortfalls.join('; ') } : { kind: 'found', name };
@@ -77,9 +82,8 @@ function candidatesOf(ctx: Context, request: FailoverRequest): readonly string[]
   const ranked = fit.map(({ name, flushLsn }) => ({
     name,
     position: { timeline: (ctx.primary ?? ctx.standby)?.timeline ?? 0, lsn: flushLsn ?? LSN_ZERO },
-    priority: failoverPriority(tagsOf(ctx, name)),
+    ...preferenceOf(ctx, name),
     drawback: drawbackOf(memberOf(ctx, name)?.data),
-    isLocal: isSameSite(memberOf(ctx, name)?.data.site, ctx.obs.self.site),
   }));
   return ranked.toSorted((a, b) => a.drawback - b.drawback || compareRanked(a, b)).map(({ name }) => name);
 }
