@@ -18,6 +18,7 @@ import { InvalidClusterFile } from './cluster-file/invalid-file.ts';
 import { decodeClusterFile, decodeClusterMap } from './cluster-file/read-cluster-file.ts';
 import { lifecycleNotes } from './cluster-file/repositories.ts';
 import { commentedFile } from './cluster-file/sample-file.ts';
+import { mapAt } from './cluster-file/setting-paths.ts';
 import { secretLine, type Secrets } from './render/secrets.ts';
 import { accessing } from './cluster-file/accessing.ts';
 import { readSecrets, saveSecrets, secretsDirOf } from './credentials/directory.ts';
@@ -73,8 +74,8 @@ export async function initNew(request: Request, terminal: Terminal): Promise<voi
   if (!isInteractive && draft.file['firewall'] !== false) terminal.out(FIREWALL_NOTE);
   terminal.out('If the machines are new, log in to each with ssh once, to accept its host key.');
   terminal.out(`Next, run "kornakctl setup apply ${shellQuote(path)}". It shows its plan, and asks before any change.`);
-  if ('databases' in draft.file)
-    terminal.out(`Then run "kornakctl -c ${shellQuote(path)} import --from URL --database app".`);
+  for (const name of Object.keys(mapAt(draft.file, ['databases'])))
+    terminal.out(`Then run "kornakctl -c ${shellQuote(path)} import --from URL --database ${name}".`);
 }
 
 /** Asks again after a mistake, unless it may be in a flag. */

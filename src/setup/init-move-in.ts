@@ -10,8 +10,15 @@ import { isImportedExtension, readRequirements, type Requirements } from '../fea
 import { deadlineIn } from '../system/deadline.ts';
 import { PROCESS_CLOCK } from '../system/process-clock.ts';
 import { Refusal } from '../system/refusal.ts';
+import { InvalidClusterFile } from './cluster-file/invalid-file.ts';
+import { decodeClusterMap } from './cluster-file/read-cluster-file.ts';
 import type { Interview } from './init-interview.ts';
 import { wordsOf } from './init-machines.ts';
+
+interface Source extends Requirements {
+  /** Known from a connection string. */
+  readonly database?: string | undefined;
+}
 
 const READ_MS = 15_000;
 /** Also as a console shows it: "PostgreSQL 17.4-R1", or POSTGRES_17. */
@@ -22,21 +29,37 @@ export async function moveIn(interview: Interview): Promise<JsonRecord> {
   const source = await describeSource(interview);
   if (source === undefined) return {};
   const version = await interview.untilValid(() => clusterVersion(source.version, interview));
+  const name = await interview.untilValid(() => databaseName(source.database, interview));
   const locale = setupLocale(source.locale);
   const { extensions } = source;
   interview.note(
-    `  Using PostgreSQL ${version} from apt.postgresql.org, the locale ${locale ?? 'C.UTF-8'}, and ` +
+    `  Using the database and user ${name}, the locale ${locale ?? 'C.UTF-8'}, and ` +
       (extensions.length === 0 ? 'no extensions' : `the extensions ${extensions.join(', ')}`),
   );
   return {
     postgresql: { version },
-    // Each release of Debian has only one version, and init does not know the machines' release.
-    apt: { postgresql: true },
-    databases: { app: { ...(locale !== undefined && { locale }), extensions } },
+    databases: { [name]: { ...(locale !== undefined && { locale }), extensions } },
   };
 }
 
-async function describeSource(interview: Interview): Promise<Requirements | undefined> {
+/** The source's name, unless the cluster file cannot have it, as with `postgres`. */
+async function databaseName(ofSource: string | undefined, { file, ask }: Interview): Promise<string> {
+  if (ofSource !== undefined && isUsableName(ofSource, file)) return ofSource;
+  const name = await ask('  Its name in the new cluster', 'app');
+  if (isUsableName(name, file)) return name;
+  throw new InvalidValue('give a name of up to 57 letters, digits, hyphens and underscores that is not reserved');
+}
+
+function isUsableName(name: string, file: JsonRecord): boolean {
+  try {
+    return /^\w[\w-]*$/.test(name) && decodeClusterMap({ ...file, databases: { [name]: {} } }).databases[0] === name;
+  } catch (error) {
+    if (error instanceof InvalidClusterFile) return false;
+    throw error;
+  }
+}
+
+async function describeSource(interview: Interview): Promise<Source | undefined> {
   const { flags, ask, askHidden, untilValid } = interview;
   const answer = flags.moveIn ?? (await ask('Will you import an existing database (yes or no)', 'no'));
   if (NO.test(answer)) return undefined;
@@ -50,17 +73,19 @@ async function describeSource(interview: Interview): Promise<Requirements | unde
 }
 
 /** A hosted database often admits only its own network, so an unreachable one is no mistake. */
-async function fromSource(text: string, interview: Interview): Promise<Requirements> {
+async function fromSource(text: string, interview: Interview): Promise<Source> {
   const { url, password: given } = await readSource(text);
   if (text === interview.flags.moveIn && parseConnectionString(text).get('password'))
     throw new InvalidValue('--move-in takes no password; leave it out, and type it or set PGPASSWORD');
   const password = given ?? (await interview.askHidden('  Its password (not shown)'));
+  const database = parseConnectionString(url).get('dbname');
   try {
-    return await readRequirements({ url, password: password || undefined }, deadlineIn(PROCESS_CLOCK, READ_MS));
+    const login = { url, password: password || undefined };
+    return { ...(await readRequirements(login, deadlineIn(PROCESS_CLOCK, READ_MS))), database };
   } catch (error) {
     if (!(error instanceof Refusal) || error.problem.code !== IMPORT_ERRORS.unreachable.code) throw error;
     interview.note(`  From this machine, init ${error.problem.message}\n  Only the nodes need to reach it.`);
-    return fromAnswers(interview);
+    return { ...(await fromAnswers(interview)), database };
   }
 }
 

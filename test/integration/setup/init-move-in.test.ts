@@ -18,7 +18,9 @@ test('setup init takes the version and the extensions from the database to impor
     pasted('mistyped'),
     pasted('postgres'),
     String(server.version),
-    'no',
+    // The name postgres is reserved.
+    '',
+    'yes',
   ]);
   const flags = { name: 'shop', node: ['root@10.0.0.1'], firewall: false, backup: 'none', alert: 'none' };
   const path = `${server.dir}/cluster.yml`;
