@@ -38,7 +38,9 @@ export const SETUP_HINTS: Readonly<Record<ErrorCode, string>> = {
   KN0160: `free some space; for restores, see --overwrite; for drills and inspections, ${inFile('set backup.drill.directory')}`,
   KN0164: `check the data, or ${inFile('correct backup.drill.sql')}`,
   KN0225: `${inFile('raise it under postgresql.parameters')}; then restore again; the cluster keeps its data`,
-  KN0274: `${inFile('set postgresql.version to {version}')}, which installs the programs and upgrades the cluster`,
+  KN0274:
+    `setup installs them only as the first step of a real upgrade: ${inFile('set postgresql.version to {version}')} without --force; ` +
+    'to only check, decline its second question, which follows the checks, and set the version back',
   KN0275:
     'install the library for the new version, or change the setting where it is made: in the cluster file, ' +
     'with "kornakctl edit-config", or with ALTER SYSTEM',

@@ -128,6 +128,11 @@ export const ADMIN_ERRORS = {
     message: 'the plan cannot be confirmed, because standard input holds the password',
     hint: 'add --force or --dry-run, or use --password-file',
   }),
+  noPassword: defineError({
+    code: 'KN0737',
+    message: 'standard input ended before the password of {name} was given',
+    hint: 'pass --password-file FILE or --password-stdin, or run the command in a terminal',
+  }),
   runOnLeader: defineError({
     code: 'KN0715',
     message: 'a password cannot be sent to {name}, because its REST API does not use both TLS and authentication',

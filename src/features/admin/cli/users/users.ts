@@ -24,6 +24,7 @@ import {
   type SecretChannel,
 } from '../admin-client.ts';
 import { confirmPlan } from '../../../../ctl/confirm-plan.ts';
+import { Aborted } from '../../../../ctl/terminal/terminal.ts';
 import type { UserFlags, PasswordFlags, CreateFlags, AccessFlags, ListFlags } from './command.ts';
 import { loginWarnings, restrictionColumns } from './restrictions.ts';
 import { CTL_ERRORS } from '../../../../errors/ctl.ts';
@@ -154,14 +155,20 @@ function passwordSource({ passwordFile, passwordStdin }: PasswordFlags): string 
   return passwordStdin === true ? '-' : passwordFile;
 }
 
-async function readPassword(name: string, flags: PasswordFlags, { terminal }: Session): Promise<string> {
+export async function readPassword(name: string, flags: PasswordFlags, { terminal }: Session): Promise<string> {
   const source = passwordSource(flags);
   if (source === '-' && terminal.isInputTerminal) return terminal.askSecret(`Password for ${oneLine(name)}`);
   // The confirmation cannot be read from standard input after the password.
   const isAnswerable = source !== '-' || flags.force === true || flags.dryRun === true;
   if (source !== undefined && isAnswerable) return secretFromText(await terminal.read(source));
   if (source !== undefined) throw new Refusal(ADMIN_ERRORS.stdinNeedsForce());
-  const password = await terminal.askSecret(`Password for ${oneLine(name)}`);
-  if (password === (await terminal.askSecret('Enter it again'))) return password;
+  // The usual hint for a prompt without an answer advises --force, which gives no password.
+  const ask = (question: string): Promise<string> =>
+    terminal.askSecret(question).catch((error: unknown) => {
+      const hasEnded = error instanceof Aborted && error.problem.code === CTL_ERRORS.noInput.code;
+      throw hasEnded ? new Aborted(ADMIN_ERRORS.noPassword({ name: oneLine(name) })) : error;
+    });
+  const password = await ask(`Password for ${oneLine(name)}`);
+  if (password === (await ask('Enter it again'))) return password;
   throw new Refusal(ADMIN_ERRORS.invalidPassword({ reason: 'the two entries differ' }));
 }
