@@ -4,11 +4,12 @@ import { deadlineIn, within } from '../../system/deadline.ts';
 import { type FeatureContext, JITTER_MS } from '../feature.ts';
 import { CONDITIONS } from '../health/catalog.ts';
 import type { FailingChannel } from '../health/facts/failing-channel.ts';
-import { membersFrom } from '../health/snapshot.ts';
+import { membersFrom, type Snapshot } from '../health/snapshot.ts';
 import { type Finding, type Subject, type Verdict, verdictOf } from '../health/verdict.ts';
 import { logFailure } from '../host/problem-of.ts';
 import { channelOf } from './channels/channel.ts';
 import { areAllChannelsFailing, Heartbeat } from './channels/heartbeat.ts';
+import { withLostMembers } from './channels/lost-members.ts';
 import type { Sender } from './channels/notification.ts';
 import { Outbox, type OutboxParts } from './channels/outbox.ts';
 import { Collector } from './collector.ts';
@@ -22,6 +23,7 @@ import { type Change, isContradicted, isDue, isOutage, pendingChanges, withChang
 import { currentView, type Observation, Observer } from './observer.ts';
 import { Peers } from './peers.ts';
 import type { Report } from './report.ts';
+import { unreportedMembers, withWait } from './waits.ts';
 
 /** Catches up on changes that were missed, such as during a network partition. */
 const EXCHANGE_INTERVAL_MS = 30_000 - JITTER_MS;
@@ -81,13 +83,13 @@ export class Alerting {
 
   /** The alerts that are about to fire or to resolve, or are held back. */
   get pending(): readonly Change[] {
-    return this.#pending;
+    return this.#pending.filter(({ isWaiting }) => isWaiting !== true);
   }
 
   /** Nothing is about to fire, to resolve or to be sent. */
   get isCalm(): boolean {
     const isIdle = this.outboxes.every((outbox) => outbox.isIdle);
-    return this.#observer.hasPrimary && this.#pending.length === 0 && isIdle;
+    return this.#observer.hasPrimary && this.pending.length === 0 && isIdle;
   }
 
   /** A channel keeps its outbox while its destination stays the same. */
@@ -217,20 +219,26 @@ export class Alerting {
   }
 
   #verdict(): Verdict {
+    return verdictOf(this.#snapshot());
+  }
+
+  #snapshot(): Snapshot {
     const { readings } = this.collector;
     const { parts } = this.#observation;
     const members = membersFrom(parts.view, [...parts.members, ...(readings.members ?? [])]);
-    return verdictOf({
+    return {
       ...readings,
       ...parts,
       members,
       cluster: this.context.scope,
       failingChannels: this.#failingChannels(),
       runningAgents: [this.context.name, ...this.peers.reports.map(({ member }) => member)],
+      silentAgents: this.peers.silent,
+      recentMembers: Object.keys(this.context.member?.status()?.connUrls ?? {}),
       lastView: this.context.cluster().view,
       nowMs: this.wallMs,
       limits: this.context.settings(),
-    });
+    };
   }
 
   #isFirstStart(subject: Subject): boolean {
@@ -245,15 +253,17 @@ export class Alerting {
   #dueChanges(observedMs: number): readonly Change[] {
     const verdict = this.#verdict();
     this.#pending = pendingChanges(this.ledger, verdict, this.#pending, observedMs).filter(
-      ({ kind, subject }) =>
-        kind !== 'fire' || !(this.isMachineSilenced(subject, verdict) || this.#isFirstStart(subject)),
+      ({ kind, subject }) => kind !== 'fire' || !this.#isFirstStart(subject),
     );
     if (this.#pending.length === 0) return [];
     const { context } = this;
     const nowMs = context.clock.bootMs();
     // Without etcd, nothing shows that an operation is still running.
     const operations = currentView(context) === undefined ? [] : withReboots(context.operations.list(), this.wallMs);
-    this.#pending = this.#pending.map((change) => withHold(change, operations, nowMs));
+    const unreported = unreportedMembers(this.ledger, this.#pending, this.peers.silent);
+    this.#pending = this.#pending.map((change) =>
+      withWait(withHold(change, operations, nowMs), unreported, this.isMachineSilenced(change.subject, verdict), nowMs),
+    );
     const pauseToleranceMs = context.cluster().view?.config.value?.pauseToleranceMs;
     return this.#pending.filter((change) => isDue(change, context.settings(), nowMs, pauseToleranceMs));
   }
@@ -297,6 +307,7 @@ export class Alerting {
       },
       sender: () => this.sender,
       findings: () => [...this.findings, ...this.peers.reports.flatMap(({ findings }) => findings)],
+      amend: (notification) => withLostMembers(notification, this.ledger, this.#snapshot()),
       delayMs: () => this.context.settings().delayMs,
       position: (channelId) => this.peers.positionFor(channelId),
     };

@@ -142,7 +142,7 @@ async function forget(name: string, alerting: Alerting): Promise<Reply<{ member:
   if (view.members.some((member) => member.name === name && member.data.state === 'running'))
     return refusal('etcd still lists it as running');
   const isKnown = alerting.ledger.roster.some((member) => member.name === name);
-  if (!isKnown && !missingMembers(view, alerting.ledger.roster).includes(name))
+  if (!isKnown && !missingMembers(view, alerting.ledger.roster, [name]).includes(name))
     return refusal('no member has that name');
   await alerting.commit(withoutMember(alerting.ledger, name, alerting.wallMs));
   return ok({ member: name });

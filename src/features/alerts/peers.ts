@@ -20,6 +20,7 @@ export class Peers {
   readonly #merge: (other: Ledger) => void;
   readonly #reports = new Map<string, Report>();
   readonly #answeredMs = new WeakMap<Report, number>();
+  readonly #silent = new Set<string>();
   #exchangedMs = -Infinity;
   #askedMs = -Infinity;
 
@@ -32,6 +33,13 @@ export class Peers {
   /** The reports of the members that answered last time. */
   get reports(): readonly Report[] {
     return [...this.#reports.values()];
+  }
+
+  /** The members whose agent gave no answer at all last time. Patroni, and an agent that refuses the request, do answer. */
+  get silent(): readonly string[] {
+    return this.#others()
+      .map(({ name }) => name)
+      .filter((name) => this.#silent.has(name));
   }
 
   get ageMs(): number {
@@ -61,6 +69,7 @@ export class Peers {
     const isOutdated = skipped.some((name) => this.#hasAnsweredAfter(name, startMs - RECENT_MS));
     const asked = this.#others().filter(({ name }) => isOutdated || !skipped.includes(name));
     for (const name of this.#reports.keys()) if (!asked.some((each) => each.name === name)) this.#reports.delete(name);
+    for (const name of isOutdated ? [] : skipped) this.#silent.add(name);
     await Promise.all(asked.map((member) => this.#fetch(member, hasNews ? { pull: this.#context.name } : {})));
     this.#askedMs = Math.max(this.#askedMs, startMs);
     this.#exchangedMs = this.#context.clock.bootMs();
@@ -84,6 +93,8 @@ export class Peers {
   async #fetch(member: KnownMember, query: ReportQuery): Promise<void> {
     const startMs = this.#context.clock.bootMs();
     const report = await fetchReport(member.apiUrl, periodic(this.#context.callApi), query, FETCH_MS);
+    if (!('isSilent' in report)) this.#silent.delete(member.name);
+    else if (!this.#hasAnsweredAfter(member.name, startMs)) this.#silent.add(member.name);
     // The address of a removed member may belong to another cluster by now.
     if ('why' in report || report.member !== member.name || !this.#isSameCluster(report.ledger)) {
       if (!this.#hasAnsweredAfter(member.name, startMs)) this.#reports.delete(member.name);

@@ -45,10 +45,10 @@ export async function fetchReport(
   callApi: CallApi,
   query: ReportQuery,
   budgetMs: number,
-): Promise<Report | { readonly why: string; readonly isUnsupported?: true }> {
+): Promise<Report | { readonly why: string; readonly isSilent?: true; readonly isUnsupported?: true }> {
   const url = withPath(apiUrl, `/kornak/alerts/report?${new URLSearchParams({ ...query }).toString()}`) ?? apiUrl;
   const reply = await callApi({ method: 'GET', url, budgetMs });
-  if (reply.kind !== 'answered') return { why: reply.why };
+  if (reply.kind !== 'answered') return { why: reply.why, isSilent: true };
   const body = recordFromJson(reply.body);
   // Patroni answers an unknown path with its status.
   if (body?.['patroni'] !== undefined) return { why: 'it has no alerts', isUnsupported: true };

@@ -40,8 +40,10 @@ export interface Snapshot {
   readonly mayLackMembers?: boolean | undefined;
   /** The members that the cluster is expected to have. */
   readonly roster?: Roster | undefined;
-  /** The addresses of recent members, including those whose key has expired. */
+  /** The addresses of the members, as the agents last read them from etcd. */
   readonly apiUrls?: Readonly<Record<string, string>> | undefined;
+  /** Further names of recent members, by which the owner of a retained slot is recognized. */
+  readonly recentMembers?: readonly string[] | undefined;
   readonly operations?: readonly OperationRecord[] | undefined;
   /** The events that the members have recorded in etcd. Decoding them is costly, so the alerts use `history`. */
   readonly events?: readonly StoredEvent[] | undefined;
@@ -64,6 +66,8 @@ export interface Snapshot {
   readonly history?: History | undefined;
   /** The members whose agents answered the last exchange of alerts. */
   readonly runningAgents?: readonly string[];
+  /** The members whose agents gave no answer at all in that exchange. */
+  readonly silentAgents?: readonly string[];
 }
 
 export interface History {

@@ -78,8 +78,9 @@ function derive(snapshot: Snapshot): Topology {
   };
 }
 
-function namesIn({ members, apiUrls = {} }: Snapshot): readonly string[] {
-  return [...members.map(({ name }) => name), ...Object.keys(apiUrls)];
+function namesIn({ members, apiUrls = {}, recentMembers = [], events = [] }: Snapshot): readonly string[] {
+  const authors = events.map(({ member }) => member);
+  return [...members.map(({ name }) => name), ...Object.keys(apiUrls), ...recentMembers, ...authors];
 }
 
 /** Strict mode keeps the name of a dead or disconnected standby in /sync. */

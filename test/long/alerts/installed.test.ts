@@ -124,6 +124,20 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
     await notified('resolved', names);
   });
 
+  test('names the stopped replicas when commits are blocked, and ends that alert after continue-alone', async () => {
+    await forgetSent();
+    await Promise.all(replicas().map((node) => node.stop('kornak')));
+    await notified('firing', ['commits_blocked']);
+    const { alerts } = JSON.parse(await primary.run('kornakctl alerts list --json')) as AlertsStatus;
+    const blocked = alerts.find(({ alert }) => alert === 'commits_blocked');
+    for (const { name } of replicas()) expect(blocked?.summary).toContain(`${name}: `);
+    const [, command = ''] = /"(kornakctl continue-alone .*?)"/.exec(blocked?.hint ?? '') ?? [];
+    await primary.run(`${command} --force`);
+    await notified('resolved', ['commits_blocked']);
+    await Promise.all(replicas().map((node) => node.start('kornak')));
+    await cluster.healthy();
+  });
+
   test("a member's silence covers its dead machine, which is one warning afterwards", async () => {
     await forgetSent();
     await primary.run(`kornakctl alerts silence all --member ${replicas()[0]?.name}`);

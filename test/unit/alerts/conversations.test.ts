@@ -28,6 +28,7 @@ async function messagesOf(story: Story, { isWebhook = false, failsFrom = Infinit
         update: (changed) => void (world.ledger = changed),
         sender: () => ({ scope: 'main', name: 'b', runbookUrl: undefined }),
         findings: () => [{ alert: 'etcd_member_down', member: '', summary, causes: ['member_down/a'] }],
+        amend: (notification) => notification,
         delayMs: () => 15_000,
         position: () => position,
       },

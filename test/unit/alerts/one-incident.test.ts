@@ -10,7 +10,7 @@ const alert = (name: Incident['alert'], startedS: number, more: Partial<Incident
   incident({ id: name, alert: name, member: '', startedMs: 1_000 * startedS, stages: {}, ...more });
 
 function queued(incidents: readonly Incident[], nowS: number, type: 'pagerduty' | 'webhook' = 'pagerduty'): string[] {
-  const result = withQueued(ledger({ incidents }), [{ id: 'c', type, minSeverity: 'critical' }], 1_000 * nowS);
+  const result = withQueued(ledger({ incidents }), [{ id: 'c', type, minSeverity: 'warning' }], 1_000 * nowS);
   return result.incidents.filter(({ stages }) => stages['c'] === STAGE.queued).map(({ id }) => id);
 }
 
@@ -34,6 +34,21 @@ test('an alert that outlasts the first opens its own after a minute, and one tha
   expect(queued([ended, alert('etcd_unreachable', 0)], 89)).toEqual([]);
   expect(queued([ended, alert('etcd_unreachable', 0)], 90)).toEqual(['etcd_unreachable']);
   expect(queued([ended, alert('commits_blocked', 31)], 46)).toEqual(['commits_blocked']);
+});
+
+test('a lost member stands for its consequences, and no warning about something else stands for it', () => {
+  const down = alert('member_down', 30, { member: 'c' });
+  expect(queued([alert('proxy_offline', 3), down], 45)).toEqual(['member_down']);
+  for (const name of ['disk_filling', 'lock_queue', 'disk_full', 'member_down'] as const)
+    expect(queued([alert(name, 0, { id: 'other', member: 'a', stages: SENT }), down], 45)).toEqual(['member_down']);
+  expect(queued([alert('member_down', 22, { id: 'other', member: 'a', stages: SENT }), down], 45)).toEqual([]);
+  expect(queued([alert('volume_missing', 0, { member: 'c', stages: SENT }), down], 45)).toEqual([]);
+});
+
+test('a warning stays in the incident that replaces a critical one, as after continue-alone', () => {
+  const blocked = alert('commits_blocked', 0, { stages: SENT, resolvedMs: 600_000 });
+  const alerts = [blocked, alert('member_down', 0, { member: 'c' }), alert('no_sync_standby', 602)];
+  expect(queued(alerts, 700)).toEqual(['no_sync_standby']);
 });
 
 test('two primaries always open an incident', () => {

@@ -45,6 +45,7 @@ function setUp(incidents: readonly Incident[], position = 0, type: 'webhook' | '
       update: (changed) => void (world.ledger = changed),
       sender: () => ({ scope: 'main', name: 'a', runbookUrl: '' }),
       findings: () => [],
+      amend: (notification) => notification,
       delayMs: () => 0,
       position: () => position,
     },

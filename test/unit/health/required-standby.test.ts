@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { verdictOf } from '../../../src/features/health/verdict.ts';
+import { syncOf } from '../../support/core-builders.ts';
 import { CAUSES, type Change, DEAD_MACHINE, snapshotAfter } from '../../support/health-cases.ts';
 
 const config = { kornak: { require_standby: true } };
@@ -16,8 +17,24 @@ test.each([
     'dead standbys still look connected',
     { config, a: { ...CAUSES.commits_blocked.a, key }, b: DEAD_MACHINE, c: DEAD_MACHINE },
   ],
-])('if %s, the alert gives the one command', (_, change) => {
+])('if %s, the alert offers continue-alone', (_, change) => {
   expect(finding(change, 'commits_blocked')?.hint).toContain('kornakctl continue-alone shop');
+});
+
+test('the alert names the stopped replicas, and gives the safe step first', () => {
+  const stopped = { key: { state: 'stopped' }, status: { state: 'stopped' } };
+  const { summary, hint } = finding({ ...alone, b: stopped, c: DEAD_MACHINE }, 'commits_blocked');
+  expect(summary).toContain('(b: stopped; c: not registered in etcd)');
+  expect(hint).toMatch(/^Bring back b or c: .*"systemctl start kornak".*continue-alone shop" as root on a\./);
+});
+
+test('a reading from before continue-alone no longer counts once the primary commits alone', () => {
+  const permitted = { alone: { value: { member: 'a', reason: 'operator' }, revision: 9 } } as const;
+  const sync = { value: syncOf('a', [], 0), revision: 10 };
+  const change = { config, a: { ...CAUSES.commits_blocked.a, key }, b: DEAD_MACHINE, c: DEAD_MACHINE };
+  const verdict = verdictOf(snapshotAfter({ ...change, view: { ...permitted, sync } }), ['commits_blocked']);
+  expect([verdict.findings, verdict.covers({ alert: 'commits_blocked', member: '' })]).toEqual([[], true]);
+  expect(finding({ ...change, view: permitted }, 'commits_blocked')).toBeDefined();
 });
 
 test('in strict mode, it does not offer that command', () => {

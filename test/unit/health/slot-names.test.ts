@@ -19,6 +19,13 @@ test('doctor names it by the member that did not answer, or by the addresses tha
   expect(down({ ...snapshotFor({ view, members: running }), apiUrls: URLS })).toEqual(['node-2']);
 });
 
+test('without a roster, doctor names it by what the agents have seen, or by its events', () => {
+  const snapshot = snapshotFor({ view, members: running });
+  expect(down(snapshot)).toEqual(['node_2']);
+  expect(down({ ...snapshot, recentMembers: ['a', 'node-2', 'long-gone'] })).toEqual(['node-2']);
+  expect(down({ ...snapshot, events: [{ member: 'node-2' } as never] })).toEqual(['node-2']);
+});
+
 test('the alerts learn its name from the agent if they have never seen its key', () => {
   const ledger = withSlotOwners(EMPTY_LEDGER, view, URLS);
   expect(down({ ...snapshotFor({ view, members: running }), roster: ledger.roster })).toEqual(['node-2']);

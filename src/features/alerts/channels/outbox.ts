@@ -25,6 +25,8 @@ export interface OutboxParts {
   readonly sender: () => Sender;
   /** What the members see now. */
   readonly findings: () => readonly Finding[];
+  /** Adds what this member knows at the moment of sending. */
+  readonly amend: (notification: Notification) => Notification;
   /** The alerts' `delay`. */
   readonly delayMs: () => number;
   /** The number of reachable members that get the chance to send on this channel before this one. */
@@ -293,8 +295,8 @@ export class Outbox {
   }
 
   async #send(message: Message, entries: readonly Entry[]): Promise<void> {
-    const { clock, update } = this.#parts;
-    const notification = this.#notificationOf(message);
+    const { clock, update, amend } = this.#parts;
+    const notification = amend(this.#notificationOf(message));
     for (const entry of entries) entry.isSending = true;
     for (const item of newsOf(message)) this.#entryOf(item).wasOpen = isOpen(item.incident);
     this.#sending += 1;

@@ -133,6 +133,7 @@ function snapshotOf(
     mayLackMembers: !isComplete,
     view,
     roster: ledgerOf(reports).roster,
+    recentMembers: reports.flatMap(({ findings }) => findings.map(({ member }) => member)),
     operations: reading?.operations?.(),
   };
 }

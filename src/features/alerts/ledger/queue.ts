@@ -21,6 +21,8 @@ export interface Subscriber {
 
 /** The alerts of one problem do not end at the same moment. */
 const ENDING_MS = 60_000;
+/** The keys of members that are lost at the same moment expire within this time. */
+const TOGETHER_MS = 15_000;
 
 export function isSilenced({ silences }: Ledger, subject: Subject, nowMs: number): boolean {
   // In a planned outage, the last member to stop sees itself as isolated.
@@ -45,7 +47,7 @@ export function isMachineSilenced(ledger: Ledger, subject: Subject, { details }:
 export function withQueued(ledger: Ledger, channels: readonly Subscriber[], nowMs: number): Ledger {
   let result = ledger;
   const active = ledger.incidents.filter((each) => isActive(each) && !isSilenced(ledger, each, nowMs));
-  for (const incident of active.toSorted((a, b) => urgencyOf(b) - urgencyOf(a) || a.startedMs - b.startedMs))
+  for (const incident of active.toSorted((a, b) => urgencyOf(b) - urgencyOf(a) || byOrigin(a, b)))
     for (const channel of channels) {
       const isOwed = incident.stages[channel.id] === undefined && subscribes(channel, incident);
       if (isOwed && !(channel.type === 'pagerduty' && isPagedFor(result, incident, channel.id, nowMs)))
@@ -54,10 +56,30 @@ export function withQueued(ledger: Ledger, channels: readonly Subscriber[], nowM
   return result;
 }
 
+/** A lost member is noticed after its consequences, but comes before them. */
+function byOrigin(a: Incident, b: Incident): number {
+  return Number(b.alert === 'member_down') - Number(a.alert === 'member_down') || a.startedMs - b.startedMs;
+}
+
 /**
- * Whether the channel has an incident for the same problem: an alert that began at about the same time, and is at least as urgent.
- * The time decides and not the cause, because an incident that someone has acknowledged must not hide an outage hours later.
+ * Whether `other` stands for the same problem: it is at least as urgent and began at about the same time, or it is more urgent and
+ * began later. The time decides and not the cause, because an incident that someone has acknowledged must not hide an outage hours later.
  */
+function standsFor(other: Incident, incident: Incident): boolean {
+  const laterMs = incident.startedMs - other.startedMs;
+  if (incident.alert === 'member_down' && !mayReportLoss(other, incident)) return false;
+  if (urgencyOf(other) !== urgencyOf(incident)) return urgencyOf(other) > urgencyOf(incident) && laterMs <= RELATED_MS;
+  return Math.abs(laterMs) <= RELATED_MS;
+}
+
+/** A warning about something else must not hide a lost member. Of those that are lost together, the first message names all. */
+function mayReportLoss(other: Incident, { member, startedMs }: Incident): boolean {
+  if (other.member === member || isOutage(other)) return true;
+  if (other.alert === 'member_down') return Math.abs(startedMs - other.startedMs) <= TOGETHER_MS;
+  return other.member === '' && CONDITIONS[other.alert].severity === 'critical';
+}
+
+/** Whether the channel has an incident for the same problem. */
 function isPagedFor(ledger: Ledger, incident: Incident, channel: string, nowMs: number): boolean {
   // Two primaries lose data with every minute, whatever else is wrong.
   if (incident.alert === 'multiple_primaries') return false;
@@ -68,8 +90,7 @@ function isPagedFor(ledger: Ledger, incident: Incident, channel: string, nowMs: 
       other.stages[channel] !== undefined &&
       !isSilenced(ledger, other, nowMs) &&
       CONDITIONS[other.alert].isSentOnce !== true &&
-      urgencyOf(other) >= urgencyOf(incident) &&
-      Math.abs(other.startedMs - incident.startedMs) <= RELATED_MS &&
+      standsFor(other, incident) &&
       lasts(other),
   );
 }
@@ -100,7 +121,7 @@ export function queueOf({ incidents }: Ledger, channel: string, nowMs: number): 
       if (stage === STAGE.queued) return [{ incident, status: 'firing' }];
       return stage === STAGE.firingSent && !isActive(incident) ? [{ incident, status: 'resolved' }] : [];
     })
-    .toSorted((a, b) => rankOf(b.incident) - rankOf(a.incident) || a.incident.startedMs - b.incident.startedMs);
+    .toSorted((a, b) => rankOf(b.incident) - rankOf(a.incident) || byOrigin(a.incident, b.incident));
 }
 
 export function rankOf({ alert }: Subject): number {

@@ -18,6 +18,9 @@ export type Change = {
   readonly heldAtMs?: number | undefined;
   /** The phase that has held it last, and the time from which its limit counts. */
   readonly phase?: { readonly name: string | undefined; readonly sinceMs: number };
+  /** It waits for the alert of a lost member, until `waitEndMs` at most, or for the end of its machine's silence. */
+  readonly isWaiting?: boolean;
+  readonly waitEndMs?: number;
 } & ({ readonly kind: 'fire'; readonly subject: Finding } | { readonly kind: 'resolve'; readonly subject: Incident });
 
 export interface Delays {
@@ -37,7 +40,7 @@ export function pendingChanges(ledger: Ledger, verdict: Verdict, earlier: readon
   const firing = new Set(verdict.findings.map(keyOf));
   // The delay does not start again when the observer learns more about an outage.
   const isSame = (a: Subject, b: Subject): boolean => keyOf(a) === keyOf(b) || (isOutage(a) && isOutage(b));
-  const times = (kind: Change['kind'], subject: Subject): Pick<Change, 'sinceMs' | 'heldBy' | 'heldAtMs' | 'phase'> =>
+  const times = (kind: Change['kind'], subject: Subject): Omit<Change, 'kind' | 'subject'> =>
     earlier.find((change) => change.kind === kind && isSame(change.subject, subject)) ?? { sinceMs: nowMs };
   const isNew = (finding: Finding): boolean =>
     finding.event === undefined
@@ -76,7 +79,7 @@ export function isDue(change: Change, delays: Delays, nowMs: number, pauseTolera
   const { kind, subject, sinceMs, heldBy, heldAtMs = sinceMs } = change;
   const { alert } = subject;
   const lastedMs = nowMs - heldAtMs - pauseWaitMs(change, pauseToleranceMs);
-  if (heldBy !== undefined || isInGrace(change, lastedMs)) return false;
+  if (heldBy !== undefined || change.isWaiting === true || isInGrace(change, lastedMs)) return false;
   if (isOutage(subject)) return kind === 'resolve' || lastedMs >= delays.noPrimaryDelayMs;
   const { delay } = CONDITIONS[alert];
   if (delay !== undefined && kind === 'fire') return delay === 'none' || lastedMs >= delays.noPrimaryDelayMs;

@@ -39,14 +39,20 @@ export const EVENT_CONDITIONS = {
   },
 } satisfies Conditions;
 
-/** The history shows that a promotion happened, and the events show whether it was planned. Patroni records no events. */
-function failover(view: ClusterView, { events, windowMs }: History, nowMs: number): readonly Symptom[] {
+function failover(view: ClusterView, history: History, nowMs: number): readonly Symptom[] {
+  const isRecent = Math.abs(nowMs - Date.parse(view.history.value?.at(-1)?.at ?? '')) < history.windowMs;
+  const found = isRecent ? lastFailover(view, history) : undefined;
+  return found === undefined ? [] : [found];
+}
+
+/** The last promotion in the history, unless the events show that it was planned. Patroni records no events. */
+export function lastFailover(view: ClusterView, { events }: History): Symptom | undefined {
   const { at = '', newLeader, timeline: ended = 0 } = view.history.value?.at(-1) ?? {};
   const atMs = Date.parse(at);
-  if (newLeader === undefined || !(Math.abs(nowMs - atMs) < windowMs)) return [];
+  if (newLeader === undefined || Number.isNaN(atMs)) return undefined;
   const isPatroni = view.members.some(({ name, data }) => name === newLeader && data.kornak === undefined);
   const previous = isPatroni ? 'the previous primary' : unplannedFrom(events(), newLeader, atMs);
-  if (previous === undefined) return [];
+  if (previous === undefined) return undefined;
   const unfit = events().findLast(
     ({ kind, member, wallMs }) =>
       kind === 'member.unfit' && member === previous && Math.abs(atMs - wallMs) < STEP_DOWN_MS,
@@ -54,7 +60,7 @@ function failover(view: ClusterView, { events, windowMs }: History, nowMs: numbe
   const reason = unfit === undefined ? '' : `, after the event "${unfit.text}"`;
   const summary = `${newLeader} took over from ${previous} at ${new Date(atMs).toISOString()}${reason}`;
   const event = `${view.initialize.value ?? ''}/${ended}`;
-  return [{ summary, event, eventMs: atMs }];
+  return { summary, event, eventMs: atMs };
 }
 
 /** The replaced leader. Undefined after a switchover or a bootstrap, and if the same member became primary again. */

@@ -1,13 +1,21 @@
 // Every replica streams, keeps up, and protects commits as configured.
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
-import { holdingSetting, leaderHoldsCommits } from '../../../core/model/alone.ts';
+import { alonePermission, holdingSetting, leaderHoldsCommits } from '../../../core/model/alone.ts';
 import { concernText } from '../../../core/model/fitness.ts';
 import { flagOf } from '../../../core/model/tags.ts';
 import { durationText, sizeText } from '../../../core/model/units.ts';
-import { type Conditions, eachState, type Fix, type Symptom, type Symptoms, wholeCluster } from '../condition.ts';
+import {
+  type Conditions,
+  eachState,
+  type Fix,
+  listText,
+  type Symptom,
+  type Symptoms,
+  wholeCluster,
+} from '../condition.ts';
 import type { WorkloadFacts } from '../facts/workload.ts';
-import { ctl, logsCommand, sentence, sqlFix } from '../fixes.ts';
-import { isUp, leaderOf, limitsOf, memberIn, type MemberSnapshot, type Snapshot } from '../snapshot.ts';
+import { agentUnit, ctl, logsCommand, sentence, sqlFix, startUnit } from '../fixes.ts';
+import { isSilent, isUp, leaderOf, limitsOf, memberIn, type MemberSnapshot, type Snapshot } from '../snapshot.ts';
 import { bytesBetween, isBeingCreated, type MemberState, topologyOf } from '../topology.ts';
 
 /** The time that a new cluster has to get its synchronous standbys. */
@@ -136,12 +144,13 @@ function fewerStandbysThan(limit: number, snapshot: Snapshot): Symptoms {
   if (synchronousMode === 'off' || standbyCluster !== undefined) return [];
   if (count === undefined) return undefined;
   if (count >= Math.min(limit, wanted)) return [];
+  const effect = count === 0 ? `; ${effectOfNone(snapshot)}` : '';
   return [
     {
       id: 'sync-degraded',
       topic: 'synchronous standbys',
       causes: [`reloads_ignored/${leader}`, ...replicaFailures(snapshot)],
-      summary: `${leader} has ${count} of ${wanted} synchronous standbys${count === 0 ? `; ${effectOfNone(snapshot)}` : ''}`,
+      summary: `${leader} has ${count} of ${wanted} synchronous standbys${effect}${downText(snapshot)}`,
       evidence: [
         `synchronous_node_count is ${wanted}, and ${holdingSetting(config)} is ${synchronousModeStrict || config.requireStandby}`,
       ],
@@ -160,11 +169,41 @@ function areReplicasGone(snapshot: Snapshot): boolean {
   return snapshot.members.every(({ name, status }) => name === leaderOf(snapshot) || status?.state !== 'running');
 }
 
-function continueAloneFix({ cluster }: Snapshot): Fix {
-  return {
-    fix: 'Start or repair a replica, and commits resume by themselves. Do not cancel the waiting sessions. If that takes too long, this command lets the primary go on alone until a standby is back. Commits then have one copy.',
-    commands: [ctl('continue-alone', cluster)],
-  };
+/** The state of each replica that is known not to run. */
+function downReplicas(snapshot: Snapshot): ReadonlyMap<string, string> {
+  const { missing, members } = topologyOf(snapshot);
+  const silent = [...snapshot.members.filter(isSilent).map(({ name }) => name), ...(snapshot.silentAgents ?? [])];
+  const states = [
+    ...silent.map((name) => [name, 'no answer'] as const),
+    ...members.filter(({ state }) => !isUp(state)).map(({ name, state }) => [name, state] as const),
+    ...missing.map((name) => [name, 'not registered in etcd'] as const),
+  ];
+  return new Map(states.filter(([name]) => name !== leaderOf(snapshot)).toSorted(([a], [b]) => a.localeCompare(b)));
+}
+
+function downText(snapshot: Snapshot): string {
+  const text = listText([...downReplicas(snapshot)].map(([name, state]) => `${name}: ${state}`));
+  return text === undefined ? '' : ` (${text})`;
+}
+
+/** The safe step comes first. The commands name their machines, because kornakctl needs -c on any other. */
+function continueAloneFix(snapshot: Snapshot): Fix {
+  const down = [...downReplicas(snapshot).keys()].join(' or ');
+  const start = down === '' ? ctl('list', snapshot.cluster) : startUnit(agentUnit(snapshot));
+  const alone = ctl('continue-alone', snapshot.cluster);
+  const fix = [
+    down === '' ? 'Start or repair a replica.' : `Bring back ${down}: start its machine, or run "${start}" there.`,
+    'Commits then resume by themselves. Do not cancel the waiting sessions.',
+    `Only if no replica can return soon, run "${alone}" as root on ${leaderOf(snapshot)}.`,
+    'Until a standby is back, commits then have one copy, and the alert no_sync_standby takes the place of this one.',
+  ];
+  return { fix: fix.join(' '), commands: [start, alone] };
+}
+
+/** The primary has been permitted to commit alone, and has done so. A reading of its sessions may be older than that. */
+function isAlone({ view }: Snapshot): boolean {
+  if (view === undefined || leaderHoldsCommits(view) || alonePermission(view) === undefined) return false;
+  return view.sync.value.voters.length === 0 && concernText(leaderMember(view)?.data, 'reload') === undefined;
 }
 
 function effectOfNone(snapshot: Snapshot): string {
@@ -177,6 +216,7 @@ function effectOfNone(snapshot: Snapshot): string {
 
 /** Only the primary sees its sessions. It keeps the other members from resolving the alert. */
 function commitsBlocked(snapshot: Snapshot): Symptoms {
+  if (isAlone(snapshot)) return [];
   const withoutStandby = isHeld(snapshot) ? fewerStandbysThan(1, snapshot) : [];
   if (withoutStandby?.[0] !== undefined) return withoutStandby;
   const servers = snapshot.members.flatMap(({ facts }) => (facts?.workload ? [{ ...facts, ...facts.workload }] : []));
@@ -186,7 +226,7 @@ function commitsBlocked(snapshot: Snapshot): Symptoms {
     return [
       {
         member,
-        summary: `${blocked.count} ${blocked.count === 1 ? 'commit waits' : 'commits wait'} on ${member} for a synchronous standby; ${blocked.age}`,
+        summary: `${blocked.count} ${blocked.count === 1 ? 'commit waits' : 'commits wait'} on ${member} for a synchronous standby${downText(snapshot)}; ${blocked.age}`,
         evidence: (postgres?.replication ?? []).map(
           (it) =>
             `${it.name} (${it.sync_state}) has ${sizeText(it.flush_lag_bytes ?? 0)} to flush and ${sizeText(it.replay_lag_bytes ?? 0)} to replay`,
