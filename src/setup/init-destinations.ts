@@ -1,6 +1,7 @@
 // The questions of `kornakctl setup init` about where backups and alerts go.
 import { InvalidValue } from '../config/settings/declaration.ts';
 import type { JsonRecord } from '../core/basics/json-record.ts';
+import { decodeClusterMap } from './cluster-file/read-cluster-file.ts';
 import { checkedAnswer } from './init-forms.ts';
 import { type Interview, required } from './init-interview.ts';
 import { keysOfAnswer, type Location, parseLocation, regionOf } from './init-locations.ts';
@@ -20,6 +21,9 @@ interface Field {
 type Types = Readonly<Record<string, Readonly<Record<string, Field>>>>;
 
 export const PASSPHRASE = 'backup-passphrase';
+
+const ONE_MACHINE_NOTE =
+  '  A single machine cannot report its own loss. Set alerts.heartbeat_url in the file to a service that notices it.';
 
 const usesKey = ({ key_type: type }: Values): boolean => type !== 'auto' && type !== 'web-id';
 
@@ -83,7 +87,10 @@ export async function alerts(interview: Interview): Promise<JsonRecord> {
   const choices = 'one of the words slack, telegram, smtp, pagerduty, webhook, none';
   const answer = interview.flags.alert ?? (await interview.ask(`Alert channel (${choices})`));
   const channel = await typed(answer, CHANNELS, choices, interview);
-  return channel === undefined ? {} : { alerts: { channels: [channel] } };
+  if (channel === undefined) return {};
+  if (decodeClusterMap(interview.file).hosts.length === 1) interview.note(ONE_MACHINE_NOTE);
+  // PagerDuty takes only critical alerts by default, but a lost machine is a warning, and there is no other channel.
+  return { alerts: { channels: [{ ...channel, ...('pagerduty' in channel && { min_severity: 'warning' }) }] } };
 }
 
 /** Reads a type or a repository's address, followed by `[,KEY=VALUE]...`. Undefined for `none`. */

@@ -386,6 +386,7 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   checks_incomplete: { more: { skipped: [{ subject: 'backups', reason: 'HTTP 401' }] } },
   queries_failed: facts({ query_errors: ['collations: lock timeout'] }),
   no_alert_channel: inspection({ alert_channels: 0 }),
+  warnings_not_sent: Object.fromEntries(NAMES.map((name) => [name, { inspection: { sends_only_critical: true } }])),
   primary_unhealthy: { a: publishes({ unfit: 'readOnly' }) },
   member_down: { c: DEAD_MACHINE },
   member_starting: { c: { key: { state: 'creating replica' }, status: { state: 'creating replica' } } },

@@ -1,9 +1,15 @@
 import { integerFromText } from '../../core/settings/quantity.ts';
 import { InvalidValue, kind, plainSection } from '../settings/declaration.ts';
 import { duration, flag, integer } from '../settings/kinds.ts';
-import { channelList, secretUrl } from './alert-channels.ts';
+import { channelList, type ChannelSettings, secretUrl } from './alert-channels.ts';
 
 export const CERTIFICATE_WARNING_DAYS = 90;
+
+/** There are channels, but no warning reaches any of them. */
+export function takesOnlyCritical(alerts: { isEnabled: boolean; channels: readonly ChannelSettings[] }): boolean {
+  const { isEnabled, channels } = alerts;
+  return isEnabled && channels.length > 0 && channels.every(({ minSeverity }) => minSeverity === 'critical');
+}
 
 const size = kind({ types: ['integer', 'text'], unit: 'bytes' }, (value) => {
   const bytes = integerFromText(value, 'B');

@@ -39,6 +39,11 @@ export function withSecrets(
   return replace(section, []) as JsonRecord;
 }
 
+/** Replaces each secret with a valid example, so that the section can be decoded. */
+export function withExampleSecrets(section: JsonRecord): JsonRecord {
+  return withSecrets(section, (_, path) => (path.at(-1)?.endsWith('url') === true ? 'https://example.com' : 'secret'));
+}
+
 /** The reverse of `withSecrets`. `keep` stores a secret under a name, and returns what stands for it. */
 export function withoutSecrets(
   sections: JsonRecord,
@@ -57,23 +62,20 @@ export function withoutSecrets(
   return replace(sections, []) as JsonRecord;
 }
 
-/** Checks the section as the agent will, with a valid example in place of each secret. Reports secrets that are written out. */
+/** Checks the section as the agent will. Reports secrets that are written out. */
 export function checkFeatureSection<Settings>(
   feature: LocalSetting<Settings>,
   section: JsonRecord | undefined,
   report: Report,
 ): Settings | undefined {
   if (section === undefined) return undefined;
-  const example = withSecrets(section, (_, path) =>
-    path.at(-1)?.endsWith('url') === true ? 'https://example.com' : 'secret',
-  );
   for (const path of writtenSecrets(section, [feature.key]))
     refuse({ ...report, document: { ...report.document, map: {} } }, 'invalidValue', {
       path,
       reason: 'is a secret, which does not belong in the cluster file',
       remedy: 'write {secret: NAME}, and put the value into the file NAME in the secrets directory',
     });
-  return feature.decode(example, { path: [feature.key], report });
+  return feature.decode(withExampleSecrets(section), { path: [feature.key], report });
 }
 
 function writtenSecrets(value: unknown, path: readonly string[]): readonly (readonly string[])[] {

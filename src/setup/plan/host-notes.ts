@@ -7,6 +7,7 @@ import { outdatedPgbouncer, upstreamVersion } from '../observe/versions.ts';
 import { KORNAK_PACKAGE } from '../render/host-setup.ts';
 import { type Unit, UNITS } from '../render/layout.ts';
 import { sandbox } from '../render/unit-file.ts';
+import { unsentWarnings } from './alert-notes.ts';
 import { type Stage, stepsOf } from './step.ts';
 
 /** The slowdown that Ubuntu 26.04's release notes describe needs large shared buffers. */
@@ -27,6 +28,7 @@ export function* hostNotes(
   spec: ClusterSpec,
 ): Generator<string> {
   yield* hugePagesNotes(hosts, spec);
+  yield* unsentWarnings(spec).map((sentences) => sentences.join(' '));
   const names = (matches: (host: ObservedHost) => boolean): string =>
     hosts
       .filter(matches)

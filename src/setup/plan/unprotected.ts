@@ -8,6 +8,7 @@ import { mergePatch } from '../../core/settings/merge-patch.ts';
 import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
 import { repositoriesIn } from '../cluster-file/repositories.ts';
 import { initialConfig } from '../render/dynamic-config.ts';
+import { unsentWarnings } from './alert-notes.ts';
 import type { PlanInput } from './make-plan.ts';
 import type { Plan } from './step.ts';
 
@@ -25,6 +26,7 @@ export function unprotectedLines(plan: Pick<Plan, 'stages'>, input: Input, ctl: 
   const isUntested = input.observation.cluster?.hasTestedRestore !== true && spec.rebuild === undefined;
   const gaps = [
     ...backupGaps(spec, config, isUntested, ctl),
+    ...dumpGaps(spec, config),
     ...failoverGaps(spec, decodeDynamicConfig(config).config),
     ...alertGaps(spec, isNew, ctl),
     ...firewallGaps(spec),
@@ -53,6 +55,17 @@ function* backupGaps(spec: ClusterSpec, config: JsonRecord, isUntested: boolean,
     yield ['No restore has been tested yet.', `Run "${ctl} backup create", and then "${ctl} backup drill".`];
 }
 
+/** Without encrypted backups, nobody expects the dumps to be. */
+function* dumpGaps(spec: ClusterSpec, config: JsonRecord): Generator<Gap> {
+  const dump = featureSettingsOf({ local: {}, shared: config }, 'dump');
+  const path = 'settings' in dump ? dump.settings.path : undefined;
+  if (path !== undefined && repositoriesIn(spec).some(({ passphrase }) => passphrase !== undefined))
+    yield [
+      `Unlike the backups, the dumps in ${path} are not encrypted, so whoever can read that storage has the data.`,
+      'Keep kornak.dump.path on encrypted storage that only the nodes can read.',
+    ];
+}
+
 function* failoverGaps({ hosts }: ClusterSpec, config: DynamicConfig): Generator<Gap> {
   if (hostsWith('database', hosts).filter((node) => canTakeOver(node, config)).length < 2) {
     yield ["If the primary's machine fails, no other can take over.", 'Add nodes that may be promoted.'];
@@ -66,7 +79,8 @@ function* failoverGaps({ hosts }: ClusterSpec, config: DynamicConfig): Generator
     yield ['While the only proxy host is down, its clients cannot connect.', 'Add a host to proxy.hosts.'];
 }
 
-function* alertGaps({ alerts = {} }: ClusterSpec, isNew: boolean, ctl: string): Generator<Gap> {
+function* alertGaps(spec: ClusterSpec, isNew: boolean, ctl: string): Generator<Gap> {
+  const { alerts = {} } = spec;
   const { channels, enabled } = alerts;
   if (enabled === false || !Array.isArray(channels) || channels.length === 0) {
     yield [
@@ -75,6 +89,7 @@ function* alertGaps({ alerts = {} }: ClusterSpec, isNew: boolean, ctl: string): 
     ];
     return;
   }
+  yield* unsentWarnings(spec);
   if (isNew) yield ['No alert channel has been tested yet.', `Run "${ctl} alerts test".`];
   if (!alerts['heartbeat_url'])
     yield [

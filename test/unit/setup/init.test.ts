@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { passwordHashFrom } from '../../../src/config/values/password-hash.ts';
 import { isPassword } from '../../../src/features/dashboard/server/passwords.ts';
+import { withExampleSecrets } from '../../../src/setup/cluster-file/feature-sections.ts';
 import { initNew } from '../../../src/setup/init-command.ts';
 import type { InitFlags } from '../../../src/setup/commands.ts';
 import { connectionLines, dashboardLines } from '../../../src/setup/reconcile/connection-lines.ts';
 import { endpointsOf } from '../../../src/setup/render/endpoints-file.ts';
+import { alertSettings } from '../../support/alert-builders.ts';
 import { README_ANSWERS, readmeBlocks } from '../../support/readme.ts';
 import { FakeTerminal } from '../ctl/a-session.ts';
 import { decode } from './fixtures.ts';
@@ -59,16 +61,38 @@ test('a line can be appended to the file, and its schema is on this machine', as
   expect(statSync(new URL(/\$schema=(\S+)/.exec(text)[1])).isFile()).toBe(true);
 });
 
+const IMPORTING = { ...PLACED, backup: 'none', alert: 'none', moveIn: undefined };
+
 test.each([
-  [['yes', '', 'PostgreSQL 17.4-R1', '', 'plpgsql, pg_trgm, aws_s3'], 17],
-  [['y', 'postgres://a:hidden@127.0.0.1:1/b', 'new', 'POSTGRES_18', '', 'pg_trgm'], 18],
-  [['14', 'UTF8', '', 'pg_trgm', '13', ''], 16],
-])('a database to import that init cannot reach: %j', async (answers, version) => {
-  const { spec, text, terminal } = await init({ ...PLACED, backup: 'none', alert: 'none', moveIn: undefined }, answers);
-  expect(spec).toMatchObject({ postgres: { version }, locales: [{ database: 'app', locale: 'en_US.UTF-8' }] });
-  expect(spec.extensions.filter(({ database }) => database === 'app')).toMatchObject([{ name: 'pg_trgm' }]);
+  [['yes', '', 'PostgreSQL 17.4-R1', '', 'plpgsql, pg_trgm, aws_s3', 'postgres', 'store', ''], 17, 'store'],
+  [['y', 'postgres://a:hidden@127.0.0.1:1/b', 'new', 'POSTGRES_18', '', 'pg_trgm', ''], 18, 'b'],
+  [['14', 'UTF8', '', 'pg_trgm', '13', '', '', ''], 16, 'app'],
+])('a database to import that init cannot reach: %j', async (answers, version, name) => {
+  const { spec, text, terminal } = await init(IMPORTING, answers);
+  expect(spec).toMatchObject({ postgres: { version }, locales: [{ database: name, locale: 'en_US.UTF-8' }] });
+  expect(spec.extensions.filter(({ database }) => database === name)).toMatchObject([{ name: 'pg_trgm' }]);
   expect(spec.apt.postgresql).toBeDefined();
+  expect(terminal.text).toContain(`import --from URL --database ${name}"`);
   expect(text + terminal.text).not.toContain('hidden');
+});
+
+test("an import can use the machines' own version, unless that is older", async () => {
+  const { spec, terminal } = await init(IMPORTING, ['16', '', '', '', 'no', '15', 'no', '17']);
+  expect([spec.postgres.version, spec.apt.postgresql]).toEqual([17, undefined]);
+  expect(terminal.talkLines).toEqual([expect.stringContaining('needs PostgreSQL 16 or later')]);
+});
+
+test.each(['pagerduty', 'slack', 'webhook', 'telegram,chat_id=1', 'smtp,host=m,from=a@example.com,to=b@example.com'])(
+  'the channel %s takes the warning about a lost machine',
+  async (alert) => {
+    const { spec } = await init({ ...SHOP, alert });
+    const [channel] = alertSettings(withExampleSecrets(spec.alerts ?? {})).channels;
+    expect(['info', 'warning']).toContain(channel?.minSeverity);
+  },
+);
+
+test('init says that a single machine cannot report its own loss', async () => {
+  expect((await init({ ...SHOP, node: ['10.0.0.11'], alert: 'slack' })).terminal.text).toContain('heartbeat_url');
 });
 
 test('the pause tolerance is explained unless a flag sets it', async () => {

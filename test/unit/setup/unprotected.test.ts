@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { yamlLines } from '../../../src/config/yaml/yaml-text.ts';
+import { mergePatch } from '../../../src/core/settings/merge-patch.ts';
 import type { ClusterSpec } from '../../../src/setup/cluster-file/cluster-spec.ts';
 import { unprotectedLines } from '../../../src/setup/plan/unprotected.ts';
 import { closingLines } from '../../../src/setup/reconcile/connection-lines.ts';
@@ -11,6 +12,7 @@ const COMPLETE = {
   alerts: { channels: [{ command: '/bin/page' }], heartbeat_url: { secret: 'heartbeat-url' } },
   firewall: true,
 };
+const PAGERDUTY = { pagerduty: { routing_key: { secret: 'key' } } };
 const ASYNC = { postgresql: { synchronous_mode: 'off' } };
 
 const changed = (sections: object, nodes = [1, 2, 3]) => specOf(nodes, yamlLines({ ...COMPLETE, ...sections }));
@@ -43,6 +45,25 @@ test.each([
   [ASYNC, 'lose the latest commits'],
 ])('%o has one risk: %s', (sections, text) => {
   expect(risks(changed(sections))).toEqual(saying(text));
+});
+
+test('warnings that no channel takes are a risk, and a note of the plan', () => {
+  const withChannels = (...channels: object[]) => changed({ alerts: { ...COMPLETE.alerts, channels } });
+  const spec = withChannels(PAGERDUTY);
+  expect(risks(spec)).toEqual(saying('No alert channel takes warnings'));
+  expect(planFor(spec, running(spec)).notes).toContainEqual(expect.stringContaining('min_severity: warning'));
+  expect(risks(withChannels({ ...PAGERDUTY, min_severity: 'warning' }))).toEqual([]);
+  expect(risks(withChannels(PAGERDUTY, ...COMPLETE.alerts.channels))).toEqual([]);
+});
+
+test.each([
+  [{ passphrase: { secret: 'passphrase' } }, saying('dumps in /mnt/dumps are not encrypted')],
+  [{ encrypt: false }, []],
+])('dumps beside backups with %j', (encryption, expected) => {
+  const spec = changed({ backup: { ...COMPLETE.backup, ...encryption } });
+  const { cluster, ...rest } = running(spec);
+  const config = mergePatch(cluster?.config ?? {}, { kornak: { dump: { path: '/mnt/dumps' } } }).value;
+  expect(risks(spec, { ...rest, cluster: cluster && { ...cluster, config } })).toEqual(expected);
 });
 
 test('a single node has no failover', () => {

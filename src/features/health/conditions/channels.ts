@@ -1,6 +1,7 @@
 // The channels that notifications are sent to.
 import { type Conditions, wholeCluster } from '../condition.ts';
-import { ctl } from '../fixes.ts';
+import { bySetup, ctl } from '../fixes.ts';
+import { inspected } from '../snapshot.ts';
 
 export const CHANNEL_CONDITIONS = {
   channel_failing: {
@@ -19,5 +20,19 @@ export const CHANNEL_CONDITIONS = {
           commands: [ctl('alerts', 'test', '--cluster', cluster)],
         })),
     ),
+  },
+  warnings_not_sent: {
+    title: 'warnings reach nobody',
+    severity: 'info',
+    about: 'cluster',
+    quiet: 'note',
+    hint: 'set min_severity to warning on an item of kornak.alerts.channels in the file of every member, or add a channel for warnings',
+    detect: wholeCluster((snapshot) => {
+      const senders = inspected(snapshot).filter(({ alert_channels: count }) => count > 0);
+      if (senders.length === 0 || senders.some((each) => each.sends_only_critical !== true)) return [];
+      const summary = 'no alert channel takes warnings, so a lost machine or a filling disk notifies nobody';
+      const fix = 'Set "min_severity: warning" on an item of alerts.channels, or add a channel for warnings.';
+      return [{ summary, ...bySetup(snapshot, fix) }];
+    }),
   },
 } satisfies Conditions;

@@ -99,10 +99,14 @@ const INSPECTION = z.object({
   is_from_setup: z.boolean().optional(),
   /** The number of channels that this member sends notifications to. */
   alert_channels: z.number(),
+  /** It has channels, and none of them takes warnings. */
+  sends_only_critical: z.boolean().optional(),
   /** From the alerts, if they are configured. */
   roster: ROSTER.optional(),
   /** The addresses of recent members. */
   api_urls: z.record(z.string(), z.string()).optional(),
+  /** The members that the agent has seen in the last day. */
+  recent_members: z.array(z.string()).optional(),
   /** From the alerts. */
   failing_channels: z.array(FAILING_CHANNEL).optional(),
   platform: PLATFORM,

@@ -114,6 +114,7 @@ function clusterWide(members: readonly MemberSnapshot[], hasEtcd: boolean) {
   return {
     roster: inspections.find(({ roster }) => roster !== undefined)?.roster,
     apiUrls: Object.fromEntries(inspections.flatMap(({ api_urls: urls = {} }) => Object.entries(urls))),
+    recentMembers: inspections.flatMap((each) => each.recent_members ?? []),
     failingChannels: inspections.flatMap((each) => each.failing_channels ?? []),
     unmanagedPrimaries: inspections.flatMap((each) => each.unmanaged_primaries ?? []),
     isFromSetup:

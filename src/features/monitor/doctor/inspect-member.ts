@@ -1,6 +1,7 @@
 // Answers an inspection request on the local member.
 import { realpath } from 'node:fs/promises';
 import { ownVersion } from '../../../client/own-version.ts';
+import { takesOnlyCritical } from '../../../config/features/alerts.ts';
 import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
 import type { LocalConfig } from '../../../config/local-config.ts';
 import { reliesOnDerivedLogin } from '../../../config/sections/restapi.ts';
@@ -67,10 +68,9 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
     inspectVirtualIp(),
     fromAlerts(context, config),
   ]);
-  const alerts = featureSettingsOf(context.sources(), 'alerts');
   return {
     facts,
-    thresholds: 'settings' in alerts ? thresholdsIn(alerts.settings) : null,
+    ...alertSettingsOf(context),
     agent_version: ownVersion(),
     agent_unit: ownUnit(),
     superuser: superuserOf(context, config),
@@ -79,11 +79,11 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
     other_services: startup.other_services ?? [],
     has_setup_etcd: setup.hasSetupEtcd,
     is_from_setup: setup.isFromSetup,
-    alert_channels: 'settings' in alerts && alerts.settings.isEnabled ? alerts.settings.channels.length : 0,
     ...alerting,
     platform: await platformFacts(),
     known_faults: await faults,
     api_urls: member.status()?.apiUrls,
+    recent_members: Object.keys(member.status()?.connUrls ?? {}),
     is_firewall_missing: lacksFirewall === true,
     has_unprivileged_hooks: hasUnprivilegedHooks(config),
     ...(await databases),
@@ -100,6 +100,17 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
     unreadable_files: (await inaccessible)?.unreadable,
     unwritable_directories: (await inaccessible)?.unwritable,
     unmanaged_primaries: primaries,
+  };
+}
+
+function alertSettingsOf(context: Context): Pick<Inspection, 'thresholds' | 'alert_channels' | 'sends_only_critical'> {
+  const alerts = featureSettingsOf(context.sources(), 'alerts');
+  if (!('settings' in alerts)) return { thresholds: null, alert_channels: 0 };
+  const { settings } = alerts;
+  return {
+    thresholds: thresholdsIn(settings),
+    alert_channels: settings.isEnabled ? settings.channels.length : 0,
+    sends_only_critical: takesOnlyCritical(settings),
   };
 }
 
