@@ -1,4 +1,5 @@
 // Shows a plan, handles --dry-run and --force, and asks. The result is printed in the same format as the plan.
+import { unconfirmedLines } from '../client/operations/confirmed.ts';
 import { oneLine } from '../core/basics/one-line.ts';
 import type { Problem } from '../errors/problem.ts';
 import { Refusal } from '../system/refusal.ts';
@@ -31,12 +32,36 @@ interface Plan {
 
 /** Returns whether to carry out the plan: false after a dry run. Throws `declined` if the operator says no. */
 export async function confirmPlan(plan: Plan, flags: PlanFlags, terminal: Terminal): Promise<boolean> {
-  const isAsked = plan.needsAnswer !== false && flags.force !== true;
+  const isAsked = asks(plan, flags);
   show(plan, flags, isAsked, terminal);
   if (flags.dryRun === true) return false;
   if (!isAsked || (await agrees(plan, terminal))) return true;
   if (plan.declined !== undefined) throw new Refusal(plan.declined);
   return false;
+}
+
+/**
+ * For work that a member plans again when it starts. The question may stay open for long, so the plan is read again after the answer,
+ * and is shown again if it says something new. Returns the confirmed value, or undefined after a dry run.
+ */
+export async function confirmCurrentPlan<Value>(
+  read: () => Promise<Value>,
+  planOf: (value: Value) => Plan,
+  flags: PlanFlags,
+  terminal: Terminal,
+): Promise<Value | undefined> {
+  for (let value = await read(); ; terminal.talk('The plan has changed since it was shown.')) {
+    const shown = planOf(value);
+    if (!(await confirmPlan(shown, flags, terminal))) return undefined;
+    if (!asks(shown, flags)) return value;
+    value = await read();
+    const { lines = [], question } = planOf(value);
+    if (question === shown.question && unconfirmedLines(lines, shown.lines ?? []).length === 0) return value;
+  }
+}
+
+function asks({ needsAnswer }: Plan, { force }: PlanFlags): boolean {
+  return needsAnswer !== false && force !== true;
 }
 
 /** A JSON document is the only output on stdout, so the lines go to stderr, and only before a question. */

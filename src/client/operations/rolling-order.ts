@@ -21,6 +21,8 @@ export interface Step {
   readonly kind: 'restart' | 'switchover';
   readonly name: string;
   readonly why: string;
+  /** It stops the leader. */
+  readonly leads?: true | undefined;
 }
 
 /** A standby cannot run with a lower value of these parameters than its primary. */
@@ -57,10 +59,44 @@ export function nextStep(
   const { name } = leader;
   // After a switchover, the new leader would keep the higher value that it used as a standby.
   if (lowered !== undefined)
-    return { kind: 'restart', name, why: `leader, restarted first because ${lowered} is lowered` };
+    return { kind: 'restart', name, leads: true, why: `leader, restarted first because ${lowered} is lowered` };
   if (!standbys.some(({ mayLead }) => mayLead))
-    return { kind: 'restart', name, why: 'leader, restarted in place because no replica can be promoted' };
-  return { kind: 'switchover', name, why: 'leader, by switchover' };
+    return { kind: 'restart', name, leads: true, why: 'leader, restarted in place because no replica can be promoted' };
+  return { kind: 'switchover', name, leads: true, why: 'leader, by switchover' };
+}
+
+/** The steps that are left, if nothing else changes meanwhile. */
+export function expectedSteps(all: readonly MemberState[], isDue: (member: MemberState) => boolean): readonly Step[] {
+  const steps: Step[] = [];
+  const isDone = ({ name }: MemberState): boolean => steps.some((step) => step.name === name);
+  const isLeft = (member: MemberState): boolean => !isDone(member) && isDue(member);
+  let states = all;
+  for (let step = nextStep(states, isLeft); step !== undefined; step = nextStep(states, isLeft)) {
+    steps.push(step);
+    states = states.map((state) => (isDone(state) ? { ...state, pending: undefined } : state));
+  }
+  return steps;
+}
+
+/**
+ * Like `nextStep`, but only a step that `confirmed` covers. A member that it names may restart as a standby. The leader stops only in
+ * the way that it says, and not while another standby has to restart first.
+ */
+export function nextConfirmedStep(
+  confirmed: readonly Step[],
+  ...[all, isDue, begun]: Parameters<typeof nextStep>
+): Step | undefined {
+  const covers = ({ kind, name, leads }: Step): boolean =>
+    confirmed.some((it) => it.name === name && (leads === undefined || (it.leads === true && it.kind === kind)));
+  const isNamedStandby = ({ name, leads }: MemberState): boolean => !leads && confirmed.some((it) => it.name === name);
+  return [nextStep(all, isDue, begun), nextStep(all, (each) => isDue(each) && isNamedStandby(each), begun)].find(
+    (step) => step !== undefined && covers(step),
+  );
+}
+
+/** The first parameter that makes the leader restart in place, given each one's `old_value` and `new_value`. */
+export function loweredLimit(pending: JsonRecord | undefined): string | undefined {
+  return changed({ pending }, -1);
 }
 
 /** A delayed replica can use a lowered parameter only after it has replayed the change, so another restart would not help now. */
@@ -73,7 +109,7 @@ function reasonSources(leader: MemberState, standbys: readonly MemberState[]): r
   return Object.keys(leader.pending ?? {}).length > 0 ? [leader] : standbys;
 }
 
-function changed({ pending = {} }: MemberState, direction: 1 | -1): string | undefined {
+function changed({ pending = {} }: Pick<MemberState, 'pending'>, direction: 1 | -1): string | undefined {
   return SHARED.find((parameter) => {
     const change = pending[parameter];
     return isRecord(change) && Math.sign(Number(change['new_value']) - Number(change['old_value'])) === direction;

@@ -1,7 +1,6 @@
 // Restarts all members one at a time. The operation's record holds each server's start time from when the run began. A server that
 // still has that start time needs a restart, so another process can resume the run at any point.
 import { textField } from '../../core/layout/fields.ts';
-import { needsStandby } from '../../core/model/alone.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
 import { failoverPriority } from '../../core/model/tags.ts';
@@ -13,43 +12,26 @@ import { Refusal } from '../../system/refusal.ts';
 import { failureDetail, memberRefusal } from '../call-member.ts';
 import type { Client, Observer } from '../client.ts';
 import { isSynchronousStandby } from '../members/roles.ts';
-import { type ClusterFacts, factsOf } from '../planned-work/facts.ts';
-import { readDiagnosis, stops } from '../planned-work/findings.ts';
+import type { ClusterFacts } from '../planned-work/facts.ts';
 import { promotable, successorsOf } from '../planned-work/successors.ts';
-import { ASK_DOCTOR, toleratedProblems } from '../planned-work/verdict.ts';
 import type { OperationRequest, RunningOperation } from '../record/operation.ts';
 import { awaitCarriedSlots } from './await-slots.ts';
 import { collecting, type PreparationOptions, prepareStop } from './preparation.ts';
 import { type RunOptions, runRecorded } from './recorded.ts';
 import { mayStillRestart, restartMember } from './restart.ts';
-import { awaitsReplay, type MemberState, nextStep, type Step } from './rolling-order.ts';
 import {
-  assertRestartable,
-  type HealthCheck,
-  type HealthyCluster,
-  memberStates,
-  waitUntilHealthy,
-} from './rolling-wait.ts';
-import { survivalWarnings } from './survival.ts';
+  awaitsReplay,
+  expectedSteps,
+  type MemberState,
+  nextConfirmedStep,
+  nextStep,
+  type Step,
+} from './rolling-order.ts';
+import type { RollingPlan } from './rolling-plan.ts';
+import { type HealthCheck, type HealthyCluster, waitUntilHealthy } from './rolling-wait.ts';
 import { type LeaderChangePlan, planLeaderChange, prepareSwitchover, runLeaderChange } from './switchover.ts';
 import { watchUnheldClients } from './unheld-clients.ts';
 import { assertCanReconnect } from './fitness.ts';
-
-export interface RollingRequest {
-  /** Restart only the members that have a pending restart. */
-  readonly isPending: boolean;
-  /** Continue an interrupted run, if there is one. */
-  readonly resumes: boolean;
-  /** How long to wait for a healthy cluster before each step. */
-  readonly withinMs: number;
-}
-
-export interface RollingPlan extends RollingRequest {
-  readonly cluster: string;
-  readonly view: ClusterView;
-  /** The expected steps of a new run. The run chooses each step again from the members' state at that time. */
-  readonly steps: readonly Step[];
-}
 
 export interface FinishedStep extends Step {
   /** The new leader, after a switchover. */
@@ -65,6 +47,8 @@ export interface RollingOutcome {
 export interface RollingRunOptions extends RunOptions, PreparationOptions {
   /** The leader's step first waits for `prepareStop`. */
   readonly prepares?: boolean | undefined;
+  /** The steps that the operator has agreed to. The run throws UnconfirmedSteps instead of taking another. Undefined allows any. */
+  readonly confirmed: readonly Step[] | undefined;
   readonly onResume?: (began: string) => void;
   readonly onStep?: (step: FinishedStep) => void;
 }
@@ -91,57 +75,20 @@ interface InitialState {
   readonly turn?: string | undefined;
 }
 
-export const HEALTHY_WITHIN_MS = 300_000;
 /** An older record is assumed to belong to an unrelated restart, so all members are restarted again. */
 const RESUMED_MS = 3_600_000;
 /** If one parameter is raised and another lowered, a standby restarts both before and after its leader. */
 const TURNS_MAX = 2;
 
-/** Throws Refusal if the cluster must not be restarted now. */
-export function planRollingRestart(cluster: string, view: ClusterView, request: RollingRequest): RollingPlan {
-  assertRestartable(view);
-  const steps: Step[] = [];
-  const isDone = ({ name }: MemberState): boolean => steps.some((step) => step.name === name);
-  const isDue = (state: MemberState): boolean => !isDone(state) && (!request.isPending || state.pending !== undefined);
-  let states = memberStates(factsOf(view));
-  for (let step = nextStep(states, isDue); step !== undefined; step = nextStep(states, isDue)) {
-    steps.push(step);
-    states = states.map((state) => (isDone(state) ? { ...state, pending: undefined } : state));
+/** The run has stopped, because its next step is not in the confirmed plan. */
+export class UnconfirmedSteps extends Refusal {
+  /** What is left to do. */
+  readonly steps: readonly Step[];
+
+  constructor(steps: readonly Step[]) {
+    super(CTL_ERRORS.rollingUnconfirmed({ steps: steps.map(({ name, why }) => `${name} (${why})`).join(', ') }));
+    this.steps = steps;
   }
-  return { ...request, cluster, view, steps };
-}
-
-function rollingWarnings(view: ClusterView, facts: ClusterFacts): readonly string[] {
-  const { synchronousNodeCount = 1 } = view.config.value ?? {};
-  if (successorsOf(facts).length === 0)
-    return ['no replica can be promoted, so writes will fail while the leader restarts'];
-  const isTight = needsStandby(view.config.value) && promotable(facts).length <= synchronousNodeCount;
-  return isTight
-    ? [
-        `${view.config.value?.synchronousModeStrict === true ? 'strict synchronous mode' : 'the cluster'} has no spare standby, so commits may block while a standby restarts`,
-      ]
-    : [];
-}
-
-/** The warnings for a plan: what doctor finds, what would interrupt writes, and what a switchover would lose. */
-export async function reviewRollingRestart(
-  { view, steps }: RollingPlan,
-  client: Pick<Client, 'callApi'>,
-): Promise<readonly Warning[]> {
-  const [diagnosis, losses] = await Promise.all([
-    readDiagnosis(view, client),
-    // A primary that restarts in place keeps its unlogged tables and its slots.
-    steps.some(({ kind }) => kind === 'switchover') ? survivalWarnings(view, client) : [],
-  ]);
-  const facts = { ...factsOf(view), ...diagnosis };
-  const awaited = facts.findings
-    .filter((finding) => stops(finding, 'attended'))
-    .map(({ summary }) => `no member restarts until this is repaired: ${summary}`);
-  return [
-    ...[...awaited, ...toleratedProblems(facts)].map((message) => ({ message, hint: ASK_DOCTOR })),
-    ...rollingWarnings(view, facts).map((message) => ({ message })),
-    ...losses,
-  ];
 }
 
 /** Throws Refusal unless it succeeded. A cancellation takes effect after the current step. */
@@ -192,11 +139,12 @@ async function roll(run: Run, earlier: InitialState | undefined): Promise<Rollin
   const isDue = dueSince(initial, plan);
   const steps: FinishedStep[] = [];
   let prepared: PreparedStep | undefined;
-  for (
-    let step = nextStep(healthy.states, isDue, initial.turn);
-    step !== undefined;
-    step = nextStep(healthy.states, isDue)
-  ) {
+  const next = (begun?: string): Step | undefined =>
+    run.confirmed === undefined
+      ? nextStep(healthy.states, isDue, begun)
+      : nextConfirmedStep(stillConfirmed(run.confirmed, steps), healthy.states, isDue, begun);
+  const progressNow = () => ({ ...initial, stepped: observer.now().toISOString(), shortfalls: run.shortfalls });
+  for (let step = next(initial.turn); step !== undefined; step = next()) {
     const { name } = step;
     if (steps.filter((each) => each.name === name).length >= TURNS_MAX)
       throw new Refusal(CTL_ERRORS.rollingStillPending({ name, count: TURNS_MAX }));
@@ -207,7 +155,7 @@ async function roll(run: Run, earlier: InitialState | undefined): Promise<Rollin
       ({ healthy } = prepared);
       continue;
     }
-    const data = { ...initial, turn: name, stepped: observer.now().toISOString(), shortfalls: run.shortfalls };
+    const data = { ...progressNow(), turn: name };
     observer.progress(`${step.kind} of ${name}`, part);
     await operation.confirm({ data: { ...data, steps: [...steps] }, hold: holdOf(step, healthy.view, plan) });
     const finished =
@@ -220,7 +168,26 @@ async function roll(run: Run, earlier: InitialState | undefined): Promise<Rollin
     await operation.confirm({ data: { ...data, steps: [...steps] } });
     healthy = await waitUntilHealthy({ ...plan, names, part, isDue }, client, observer);
   }
-  return { warnings: healthy.states.filter(awaitsReplay).map(({ name }) => CTL_ERRORS.rollingAwaitsReplay({ name })) };
+  return outcomeOf(healthy, isDue, { ...progressNow(), steps }, operation);
+}
+
+/** Throws UnconfirmedSteps if a member has yet to restart. `data` then lets the next run resume this one. */
+async function outcomeOf(
+  { states }: HealthyCluster,
+  isDue: HealthCheck['isDue'],
+  data: JsonRecord,
+  operation: RunningOperation,
+): Promise<RollingOutcome> {
+  const left = expectedSteps(states, isDue);
+  if (left.length === 0)
+    return { warnings: states.filter(awaitsReplay).map(({ name }) => CTL_ERRORS.rollingAwaitsReplay({ name })) };
+  await operation.confirm({ data });
+  throw new UnconfirmedSteps(left);
+}
+
+/** A plan stops the leader once. */
+function stillConfirmed(confirmed: readonly Step[], finished: readonly Step[]): readonly Step[] {
+  return finished.some(({ leads }) => leads) ? confirmed.map((step) => ({ ...step, leads: undefined })) : confirmed;
 }
 
 /** Says whether a member has yet to restart. Without `initial`, none has restarted so far. */

@@ -300,4 +300,33 @@ export const OPERATIONS_ERRORS = {
     message: '{name} is a delayed replica, and cannot use a lowered parameter until it has replayed that change',
     hint: 'restart it again when its recovery_min_apply_delay has passed',
   }),
+  planChanged: defineError({
+    code: 'KN2294',
+    message: 'the plan has changed since it was shown: {detail}',
+    hint: 'nothing was changed; start again, and check the new plan before you confirm it',
+  }),
+  rollingUnconfirmed: defineError({
+    code: 'KN2295',
+    message:
+      'the rolling restart has stopped, because the rest differs from the confirmed plan; still to restart: {steps}',
+    hint: 'start a rolling restart again to see the new plan and confirm it',
+  }),
+  noSuchSite: defineError({
+    code: 'KN2296',
+    message: 'Site {site} does not exist in cluster {cluster}',
+    hint: 'names are case-sensitive; the sites of the running members are: {sites}',
+    isPatroniText: true,
+  }),
+  candidateAndSite: defineError({
+    code: 'KN2297',
+    message: '--candidate and --site are mutually exclusive options',
+    hint: 'omit --site',
+    isPatroniText: true,
+  }),
+  candidateOutsideSite: defineError({
+    code: 'KN2298',
+    message: 'Member {name} does not exist in site {site} of cluster {cluster} or is tagged as nofailover',
+    hint: 'choose one of: {names}',
+    isPatroniText: true,
+  }),
 } as const;

@@ -47,10 +47,11 @@ export const upgradeFeature: Feature<'upgrade', Upgrader> = {
     }),
     route({
       ...UPGRADE_API.start,
-      doc: 'On the primary: check again, and upgrade the cluster. Returns a task.',
+      doc: 'On the primary: check again, and upgrade the cluster. Returns a task. `confirmed` lists the accepted costs, separated by commas: `clone:MEMBER`, `disconnect` and `reindex`, or `none`. With it, the task fails with `KN2294` if the plan has another.',
       body: UPGRADE_REQUEST,
-      handle: async ({ body, caller }, upgrader) =>
-        accepted(await upgrader.upgrade(body, { parent: body.parent, requestedBy: caller })),
+      query: z.object({ confirmed: z.string().optional() }),
+      handle: async ({ body, query, caller }, upgrader) =>
+        accepted(await upgrader.upgrade(body, { parent: body.parent, requestedBy: caller }, query.confirmed)),
     }),
     actionRoute('resume', 'On the primary: run the steps that follow the start of the new version.'),
     actionRoute('undo', 'On the kept member: return to the old version, and discard every commit since the upgrade.'),

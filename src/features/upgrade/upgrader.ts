@@ -9,6 +9,7 @@ import type { FeatureContext, LocalMember } from '../feature.ts';
 import { type Instance, localInstance, readView } from '../copies/instance.ts';
 import { refusalOf } from './check/review.ts';
 import { assertPrimary, survey } from './check/survey.ts';
+import { assertConfirmed } from './costs.ts';
 import { unregister } from './data/debian.ts';
 import { instancesFor } from './data/programs.ts';
 import { fileAction, requestAction, requestState } from './decide.ts';
@@ -79,10 +80,11 @@ export class Upgrader {
     );
   }
 
-  upgrade(request: UpgradeRequest, caller: Caller): Promise<TaskRecord> {
+  upgrade(request: UpgradeRequest, caller: Caller, confirmed?: string): Promise<TaskRecord> {
     return this.#start({ ...caller, detail: `to PostgreSQL ${request.to}` }, async (instance, operation) => {
       const { plan, facts, changes } = await survey(instance, request, operation.progress);
       if (plan.problems.length > 0) throw new Refusal(refusalOf(plan.problems));
+      assertConfirmed(plan, confirmed);
       this.#run = new Run({
         ...(await instancesFor(instance, request)),
         plan,

@@ -1,6 +1,6 @@
 // How a member's volumes, collations, libraries, logins and failing sessions affect decisions.
 import { describe, expect, test } from 'vitest';
-import { planRollingRestart } from '../../../src/client/operations/rolling-restart.ts';
+import { planRollingRestart } from '../../../src/client/operations/rolling-plan.ts';
 import { planLeaderChange } from '../../../src/client/operations/switchover.ts';
 import { decide } from '../../../src/core/decide/decide.ts';
 import { contenders } from '../../../src/core/election/contenders.ts';

@@ -82,7 +82,6 @@ test.each([
   'switchover',
   'failover --candidate postgresql1 --force',
   'restart batman',
-  'restart batman --rolling --force',
   'reload batman',
   'reinit batman postgresql1 --force',
   'demote-cluster --host h',
@@ -106,6 +105,7 @@ test.each([
     'restart of postgresql1',
   ],
   ['flush batman switchover', { failover: `{"leader":"postgresql0","scheduled_at":"${SCHEDULED}"}` }, 'would cancel'],
+  ['restart batman --rolling --force', {}, 'would restart'],
   [
     'promote-cluster --take-over-archive --force',
     { config: '{"standby_cluster":{"host":"far"}}', 'members/postgresql0': member(35430, 'standby_leader') },

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { confirmPlan } from '../../../src/ctl/confirm-plan.ts';
+import { confirmCurrentPlan, confirmPlan } from '../../../src/ctl/confirm-plan.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 import { aSession } from './a-session.ts';
 
@@ -36,4 +36,16 @@ test('"y" does not replace an answer that must be typed', async () => {
   const { terminal } = aSession({ answers: ['y', 'shop'] });
   await expect(confirmPlan({ answer: 'shop', declined }, {}, terminal)).rejects.toMatchObject({ problem: declined });
   expect(await confirmPlan({ answer: 'shop', declined }, {}, terminal)).toBe(true);
+});
+
+test.each([
+  { name: 'only a figure differs', plans: ['pg2 loses 5 MB', 'pg2 loses 7.5 MB'], flags: {}, questions: 1 },
+  { name: 'it names another member', plans: ['clone node-2', 'clone node-3', 'clone node-3'], flags: {}, questions: 2 },
+  { name: 'it is forced', plans: ['clone pg2'], flags: { force: true }, questions: 0 },
+])('a plan that is read again needs $questions answers if $name', async ({ plans, flags, questions }) => {
+  const { terminal } = aSession({ answers: ['y', 'y'] });
+  const unread = [...plans];
+  const read = () => Promise.resolve(unread.shift() ?? 'read too often');
+  expect(await confirmCurrentPlan(read, (line) => ({ lines: [line], declined }), flags, terminal)).toBe(plans.at(-1));
+  expect(terminal.questions).toHaveLength(questions);
 });

@@ -1,9 +1,10 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
+import { emptyStatus } from '../../../src/features/backup/report.ts';
 import { DASHBOARD_ERRORS } from '../../../src/errors/features/dashboard.ts';
 import { Operations } from '../../../src/features/dashboard/actions/operations.ts';
 import { Hub } from '../../../src/features/dashboard/hub.ts';
-import type { Action, Operation } from '../../../src/features/dashboard/protocol.ts';
+import type { Action, Operation, Plan } from '../../../src/features/dashboard/protocol.ts';
 import { ClusterMonitor } from '../../../src/features/dashboard/state/cluster-monitor.ts';
 import { MockCluster } from '../../support/mock-cluster.ts';
 
@@ -21,16 +22,20 @@ async function operationsOn(cluster: MockCluster) {
     expect(cluster.errors).toEqual([]);
   });
   const operations = new Operations({ source, monitor, hub, signal: stopping.signal, onEnd() {} });
+  const plan = (action: Action) => operations.plan(action, 'alice');
+  const start = async (action: Action, confirmed?: Plan) =>
+    operations.start({ ...action, confirmed: confirmed ?? (await plan(action)) }, 'alice');
   return {
-    plan: (action: Action) => operations.plan(action, 'alice'),
-    start: (action: Action) => operations.start(action, 'alice'),
+    plan,
+    start,
+    startUnplanned: (action: Action) => operations.start(action, 'alice'),
     async shown() {
       await monitor.refresh();
       operations.publish();
       return hub.latest('operations');
     },
-    run: async (action: Action): Promise<Operation> => {
-      const { id } = await operations.start(action, 'alice');
+    run: async (action: Action, confirmed?: Plan): Promise<Operation> => {
+      const { id } = await start(action, confirmed);
       return vi.waitUntil(() => hub.latest('operations')?.find((it) => it.id === id && it.state !== 'running'), {
         interval: 5,
         timeout: 10_000,
@@ -106,15 +111,16 @@ test('a slow switchover stays running on every dashboard, excludes a rolling res
   cluster.routes['POST /switchover'] = () => void (cluster.failover = SWITCHOVER);
   const first = await operationsOn(cluster);
   const second = await operationsOn(cluster);
+  const restart = { kind: 'restart', isPendingOnly: false } as const;
+  const earlier = await second.plan(restart);
   const { id } = await first.start(SWITCHOVER);
   await expect
     .poll(() => first.shown())
     .toMatchObject([{ state: 'running', progress: { text: expect.stringContaining('pg1') } }]);
   expect(await second.shown()).toMatchObject([{ id, state: 'running', user: 'alice' }]);
-  const restart = { kind: 'restart', isPendingOnly: false } as const;
   const { code } = DASHBOARD_ERRORS.busy;
   expect(await second.plan(restart)).toMatchObject({ refusal: { code } });
-  await expect(second.start(restart)).rejects.toMatchObject({ problem: { code } });
+  await expect(second.start(restart, earlier)).rejects.toMatchObject({ problem: { code } });
   expect((await second.plan({ kind: 'pause' })).refusal).toBeUndefined();
   cluster.switchOver();
   await expect.poll(() => second.shown(), { timeout: 10_000 }).toMatchObject([{ id, state: 'succeeded' }]);
@@ -127,6 +133,7 @@ test('a backup is followed on a leader that writes no operation record', async (
   const times = { started_at: at, finished_at: at };
   const extent = { timeline: 1, start_lsn: '0/1', stop_lsn: '0/2', database_bytes: 1, repository_bytes: 1 };
   const backup = { label: 'F1', type: 'full', state: 'ok', ...times, ...extent };
+  cluster.routes['GET /kornak/backup/status'] = () => emptyStatus('pg1');
   cluster.routes['POST /kornak/backup/backups'] = () => task;
   cluster.routes['GET /kornak/backup/tasks/1'] = () => ({
     ...task,
@@ -170,4 +177,71 @@ test('a replica can be reinitialized while etcd refuses writes', async () => {
   cluster.routes['GET /kornak/explain'] = () => ({ events: [{ kind: 'member.cloned' }] });
   const { run } = await operationsOn(cluster);
   expect(await run({ kind: 'reinitialize', member: 'pg3' })).toMatchObject({ state: 'succeeded' });
+});
+
+const PENDING_ONLY = { kind: 'restart', isPendingOnly: true, prepares: false } as const;
+const PENDING = { pending_restart: true };
+
+test.each<[string, Action, (cluster: MockCluster) => unknown]>([
+  ['the primary needs a restart too', PENDING_ONLY, ({ members }) => (members.pg1.data = PENDING)],
+  [
+    'the replica has become the last one that can take over',
+    { kind: 'reinitialize', member: 'pg2' },
+    ({ members }) => (members.pg3.hasKey = false),
+  ],
+  [
+    'the candidate has fallen behind',
+    SWITCHOVER,
+    ({ members }) => (members.pg2.data = { receive_lsn: 2 ** 31, replay_lsn: 2 ** 30 }),
+  ],
+  [
+    'the backup would be a full one',
+    { kind: 'backup', type: 'incr' },
+    ({ routes }) => (routes['GET /kornak/backup/plan'] = () => ({ type: 'full', expires: [], spared: [] })),
+  ],
+])('nothing starts if, after the plan was shown, %s', async (_, action, change) => {
+  const cluster = new MockCluster();
+  cluster.members.pg3.data = { ...PENDING, replication_state: 'streaming' };
+  cluster.members.pg2.data = { replication_state: 'streaming' };
+  cluster.routes['GET /kornak/backup/status'] = () => emptyStatus('pg1');
+  const { plan, start } = await operationsOn(cluster);
+  const shown = await plan(action);
+  expect(shown.refusal).toBeUndefined();
+  change(cluster);
+  await expect(start(action, shown)).rejects.toMatchObject({ problem: { code: CTL_ERRORS.planChanged.code } });
+  expect(cluster.calls.filter(({ method }) => method !== 'GET')).toEqual([]);
+  expect(await cluster.operations.list()).toEqual([]);
+});
+
+test('a warning whose figure has changed needs no second confirmation', async () => {
+  const cluster = new MockCluster();
+  cluster.members.pg2.data = { receive_lsn: 2 ** 30 + 30e6, replay_lsn: 2 ** 30 };
+  const { plan, run } = await operationsOn(cluster);
+  const shown = await plan(SWITCHOVER);
+  cluster.members.pg2.data = { receive_lsn: 2 ** 30 + 90e6, replay_lsn: 2 ** 30 };
+  expect((await plan(SWITCHOVER)).warnings).not.toEqual(shown.warnings);
+  expect(await run(SWITCHOVER, shown)).toMatchObject({ kind: 'switchover' });
+});
+
+test('an action without a confirmed plan is refused', async () => {
+  const { startUnplanned } = await operationsOn(new MockCluster());
+  await expect(startUnplanned({ kind: 'pause' })).rejects.toMatchObject({
+    problem: { code: DASHBOARD_ERRORS.invalidRequest.code },
+  });
+});
+
+test('a rolling restart of a replica does not go on to a primary that needs one later, and says so', async () => {
+  const cluster = new MockCluster();
+  const { pg1, pg3 } = cluster.members;
+  pg3.data = PENDING;
+  cluster.routes['POST /restart'] = () => {
+    Object.assign(pg3, { restarts: 1, data: {} });
+    pg1.data = PENDING;
+    return 'restarted successfully';
+  };
+  expect(await (await operationsOn(cluster)).run(PENDING_ONLY)).toMatchObject({
+    lines: ['pg3 (standby): restarted successfully'],
+    failure: { code: CTL_ERRORS.rollingUnconfirmed.code, message: expect.stringContaining('pg1 (leader') },
+  });
+  expect(cluster.calls.filter(({ method }) => method === 'POST')).toHaveLength(1);
 });

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
 import { WaitLimit } from '../../../src/client/members/progress.ts';
-import { planRollingRestart, runRollingRestart } from '../../../src/client/operations/rolling-restart.ts';
+import { planRollingRestart } from '../../../src/client/operations/rolling-plan.ts';
+import { runRollingRestart } from '../../../src/client/operations/rolling-restart.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 import { MockCluster } from '../../support/mock-cluster.ts';
 import { failure } from '../ctl/a-session.ts';
@@ -35,7 +36,7 @@ async function roll(status: (ms: number) => object, doesRestart = true): Promise
   };
   const { view } = await session.dcs.read('shop');
   const plan = planRollingRestart('shop', view, { isPending: false, resumes: false, withinMs: SLOW_MS / 6 });
-  await runRollingRestart(plan, { ...session, callApi }, { observer: session.terminal });
+  await runRollingRestart(plan, { ...session, callApi }, { observer: session.terminal, confirmed: undefined });
   return session.terminal.progressed.join();
 }
 

@@ -115,3 +115,24 @@ describe('a changed parameter', () => {
     expect((await planned(changed([1, 2, 3], 'work_mem: 9MB'))).open).not.toHaveBeenCalled();
   });
 });
+
+describe('a plan that changes max_connections', () => {
+  const limit = (value: number) => specOf([1, 2, 3], `${ETCD}\npostgresql: {parameters: {max_connections: ${value}}}`);
+  const OUTAGE = expect.stringMatching(/interrupted while n1 restarts.*max_connections is lowered/);
+  const pending = {
+    pendingRestart: true,
+    pendingRestartReason: { max_connections: { old_value: '300', new_value: '250' } },
+  };
+
+  it('says that the primary restarts in place only if the limit is lowered', async () => {
+    expect((await planned(limit(250), { before: limit(300) })).warnings).toContainEqual(OUTAGE);
+    expect((await planned(limit(350), { before: limit(300) })).warnings).not.toContainEqual(OUTAGE);
+  });
+
+  it('compares with the running value if a restart is already pending', async () => {
+    for (const value of [250, 280])
+      expect((await planned(limit(value), { before: limit(250), keys: { n1: pending } })).warnings).toContainEqual(
+        OUTAGE,
+      );
+  });
+});

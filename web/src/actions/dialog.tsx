@@ -7,7 +7,7 @@ import { QueryText } from '../components/query-text.tsx';
 import { FailureNotice, Loading, Notice } from '../components/status.tsx';
 import { sentence } from '../format.ts';
 import type { Live } from '../live.ts';
-import type { Action, Operation, Plan, SessionInfo } from '../protocol.ts';
+import type { Action, Failure, Operation, Plan, SessionInfo } from '../protocol.ts';
 import { OperationProgress, OperationState } from './operation.tsx';
 
 interface ActionRequest {
@@ -22,6 +22,9 @@ interface Access {
   readonly live: Live;
   readonly session: SessionInfo;
 }
+
+/** The server has planned again, with another result, and has started nothing. */
+const PLAN_CHANGED = 'KN2294';
 
 const Dialogs = createContext<{
   readonly open?: (request: ActionRequest) => void;
@@ -99,26 +102,20 @@ function ActionDialog({
   const { action, title, verb } = request;
   const dialog = useRef<HTMLDialogElement>(null);
   const closeButton = useRef<HTMLButtonElement>(null);
-  const [plan, setPlan] = useState<Reply<Plan>>();
-  const [started, setStarted] = useState<Reply<Operation> | 'sent'>();
+  const { plan, change, started, start } = usePlannedAction(action, session, onStart);
   const accepted = started === 'sent' ? undefined : started;
   const operation = live.operations?.find(({ id }) => id === accepted?.value?.id) ?? accepted?.value;
-  useEffect(() => {
-    dialog.current?.showModal();
-    void post<Plan>('plan', action, session.csrfToken).then(setPlan);
-  }, [action]);
+  useEffect(() => dialog.current?.showModal(), [action]);
 
-  const confirm = async (): Promise<void> => {
-    setStarted('sent');
+  const confirm = (): Promise<void> => {
     closeButton.current?.focus();
-    const reply = await post<Operation>('operations', action, session.csrfToken);
-    if (reply.value !== undefined) onStart(reply.value);
-    setStarted(reply);
+    return start();
   };
   return (
     <dialog ref={dialog} onClose={onClose} aria-labelledby="dialog-title">
       <h2 id="dialog-title">{title}</h2>
       <div class="dialog-body stack" tabIndex={0} role="group" aria-label="Details">
+        {started === undefined && change && <FailureNotice failure={change} />}
         {started === undefined ? (
           <PlanView plan={plan} />
         ) : (
@@ -142,6 +139,29 @@ function ActionDialog({
       </div>
     </dialog>
   );
+}
+
+/** Reads the action's plan. `start` runs that plan, or reads the new one if it has changed, and says so in `change`. */
+function usePlannedAction(action: Action, { csrfToken }: SessionInfo, onStart: (operation: Operation) => void) {
+  const [plan, setPlan] = useState<Reply<Plan>>();
+  const [started, setStarted] = useState<Reply<Operation> | 'sent'>();
+  const [change, setChange] = useState<Failure>();
+  const readPlan = (): Promise<void> => post<Plan>('plan', action, csrfToken).then(setPlan);
+  useEffect(() => void readPlan(), [action]);
+  const start = async (): Promise<void> => {
+    setStarted('sent');
+    const { steps, warnings } = plan?.value ?? {};
+    const reply = await post<Operation>('operations', { ...action, confirmed: { steps, warnings } }, csrfToken);
+    if (reply.failure?.code === PLAN_CHANGED) {
+      setChange({ ...reply.failure, hint: 'nothing was changed; check the new plan below, and confirm it again' });
+      setPlan(undefined);
+      setStarted(undefined);
+      return readPlan();
+    }
+    if (reply.value !== undefined) onStart(reply.value);
+    setStarted(reply);
+  };
+  return { plan, change, started, start };
 }
 
 function isRunnable(plan: Reply<Plan> | undefined): boolean {

@@ -17,6 +17,7 @@ import { chosenMembers } from '../../chosen-members.ts';
 import { memberNames } from '../../../client/read-cluster.ts';
 import { confirmPlan } from '../../confirm-plan.ts';
 import { preparationIn } from '../../run-operation.ts';
+import { assertNoNewLeader } from '../../same-leader.ts';
 import { durationForApi, scheduledTime } from '../../time-options.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { refusedExit, type Session } from '../../session.ts';
@@ -35,7 +36,7 @@ export async function restart(options: RestartOptions, session: Session): Promis
     session,
   );
   const timeout = options.timeout && durationForApi(options.timeout);
-  const request = { schedule, isPending, timeout, replacesSchedule: force };
+  const request = { schedule, isPending, timeout, role: requiredRole(options, schedule), replacesSchedule: force };
   const { view, planned, hasUndecided } = await planAfterTests(selection, request, options, session);
   const plan = {
     action: planText(planned, options),
@@ -43,14 +44,16 @@ export async function restart(options: RestartOptions, session: Session): Promis
     declined: CTL_ERRORS.declined({ action: 'restart' }),
   };
   if (!(await confirmPlan(plan, options, session.terminal))) return Number(selection.lacksMember);
-  const version = options.pgVersion ?? (force ? '' : await askVersion(session));
-  const code = await restartAll(
-    { ...planned, belowVersion: version === '' ? undefined : version },
-    view,
-    options,
-    session,
-  );
+  const belowVersion = await versionLimit(options, session);
+  const stops = (name: string): boolean => planned.members.some((member) => member.name === name);
+  if (!force) await assertNoNewLeader({ cluster: options.cluster, view: selection.view }, stops, session);
+  const code = await restartAll({ ...planned, belowVersion }, view, options, session);
   return hasUndecided || selection.lacksMember ? refusedExit(session) : code;
+}
+
+/** A replica may have been promoted by the time that its scheduled restart is due. */
+function requiredRole({ role }: RestartOptions, schedule: string | undefined): RestartRequest['role'] {
+  return schedule !== undefined && (role === 'replica' || role === 'standby') ? 'replica' : undefined;
 }
 
 /** A member shows a pending restart only when it has tested the change. Prints the members for which that is still unknown. */
@@ -133,8 +136,9 @@ function planText(
   return parts.filter(Boolean).join(', ');
 }
 
-function askVersion({ terminal }: Session): Promise<string> {
-  return terminal.ask('Restart if the PostgreSQL version is less than provided (e.g. 9.5.2) ', '');
+async function versionLimit({ pgVersion, force }: RestartOptions, { terminal }: Session): Promise<string | undefined> {
+  const question = 'Restart if the PostgreSQL version is less than provided (e.g. 9.5.2) ';
+  return (pgVersion ?? (force === true ? '' : await terminal.ask(question, ''))) || undefined;
 }
 
 function questionText({ members, schedule, isPending }: RestartPlan): string {

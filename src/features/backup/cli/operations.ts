@@ -6,7 +6,7 @@ import { awaitLeaderTask } from '../../../client/leader-task.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { durationText, sizeText } from '../../../core/model/units.ts';
 import { followTask } from '../../../ctl/follow-task.ts';
-import { confirmPlan, endDryRun } from '../../../ctl/confirm-plan.ts';
+import { confirmCurrentPlan, confirmPlan, endDryRun } from '../../../ctl/confirm-plan.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { formatProblem, type Problem } from '../../../errors/problem.ts';
@@ -148,15 +148,29 @@ async function askConsent(
     const task = await callFeature(session, leader, { ...endpoint, body: { ...body, dry_run: true } });
     return followTask(session, leader, endpoint, task);
   };
-  const confirm = (question: string): Promise<boolean> =>
-    confirmPlan({ question, declined: BACKUP_ERRORS.cancelled({ operation: name }) }, {}, session.terminal);
+  const declined = BACKUP_ERRORS.cancelled({ operation: name });
+  // As for --json, a plan goes to stderr.
+  const flags = { json: true };
   if (name === 'expire' && label !== undefined)
-    await confirm(`Delete ${(await trial(BACKUP_API.expire)).expired.join(', ')} and the WAL that only they need?`);
-  if (name !== 'release') return;
-  const plan = await trial(BACKUP_API.release);
-  if (plan.released.length + plan.gone.length === 0) return;
-  for (const line of releaseLines(plan)) session.terminal.talk(line);
-  await confirm('Release them?');
+    await confirmCurrentPlan(
+      () => trial(BACKUP_API.expire),
+      ({ expired }) => ({ question: `Delete ${expired.join(', ')} and the WAL that only they need?`, declined }),
+      flags,
+      session.terminal,
+    );
+  if (name === 'release')
+    await confirmCurrentPlan(
+      () => trial(BACKUP_API.release),
+      (plan) => ({
+        lines: releaseLines(plan),
+        document: plan,
+        question: 'Release them?',
+        needsAnswer: plan.released.length + plan.gone.length > 0,
+        declined,
+      }),
+      flags,
+      session.terminal,
+    );
 }
 
 export function takeOver(flags: OperationFlags, session: Session): Promise<number> {

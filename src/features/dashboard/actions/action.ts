@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { recordFromJson } from '../../../core/layout/fields.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import type { Action } from '../protocol.ts';
+import type { Action, Plan } from '../protocol.ts';
 
 const NAME = z.string().min(1).max(256);
 
@@ -26,9 +26,16 @@ const ACTION = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('edit-config'), yaml: z.string(), revision: z.int() }),
 ]);
 
+/** The plan that the user has seen. An action runs only with it. */
+const CONFIRMED = z.object({
+  confirmed: z.object({ steps: z.array(z.string()), warnings: z.array(z.string()) }).optional(),
+});
+
+export type ActionRequest = Action & { readonly confirmed?: Pick<Plan, 'steps' | 'warnings'> | undefined };
+
 /** Parses a request body. Throws Refusal if it is not an action. */
-export function actionFrom(body: string): Action {
-  const { data, error } = ACTION.safeParse(recordFromJson(body));
+export function actionFrom(body: string): ActionRequest {
+  const { data, error } = ACTION.and(CONFIRMED).safeParse(recordFromJson(body));
   if (data !== undefined) return data;
   const detail = error.issues.map(({ path, message }) => `${path.join('.') || 'body'}: ${message}`).join('; ');
   throw new Refusal(DASHBOARD_ERRORS.invalidRequest({ detail }));

@@ -18,10 +18,11 @@ import { awaitSpare } from '../../../client/operations/await-spare.ts';
 import { completedCopies, COPY_WITHIN_MS, planReinit, startReinit } from '../../../client/operations/reinit.ts';
 import {
   HEALTHY_WITHIN_MS,
-  planRollingRestart,
+  plannedStepText,
+  readRollingPlan,
   reviewRollingRestart,
-  runRollingRestart,
-} from '../../../client/operations/rolling-restart.ts';
+} from '../../../client/operations/rolling-plan.ts';
+import { runRollingRestart } from '../../../client/operations/rolling-restart.ts';
 import { planLeaderChange, runLeaderChange } from '../../../client/operations/switchover.ts';
 import { memberNames } from '../../../client/read-cluster.ts';
 import type { OperationRequest, RunningOperation } from '../../../client/record/operation.ts';
@@ -50,11 +51,15 @@ export interface ActionFacts {
   readonly revisions: EditedRevisions;
   /** Acts in the name of the dashboard's user. */
   readonly client: Client;
+  /** For the waits of a plan. */
+  readonly observer: Observer;
 }
 
 type Preview = Omit<Plan, 'command'>;
 
 export interface PlannedAction {
+  /** The action itself says what the user saw, and is refused if that has changed, so its start needs no second preview. */
+  readonly isExact?: true;
   /** Changes nothing. */
   preview(): Preview | Promise<Preview>;
   /** Reports its record to `onChange`. Throws Refusal unless it succeeded. */
@@ -62,7 +67,7 @@ export interface PlannedAction {
 }
 
 /** Throws Refusal if the action cannot run. */
-export function planAction(action: Action, facts: ActionFacts): PlannedAction {
+export function planAction(action: Action, facts: ActionFacts): PlannedAction | Promise<PlannedAction> {
   if (action.kind === 'switchover') return switchover(action, facts);
   if (action.kind === 'restart') return rollingRestart(action, facts);
   if (action.kind === 'reinitialize') return reinitialize(action.member, facts);
@@ -112,31 +117,28 @@ function switchover(
   };
 }
 
-function rollingRestart(
+async function rollingRestart(
   { isPendingOnly: isPending, prepares = true }: Action & { readonly kind: 'restart' },
-  { cluster, view, overview, client }: ActionFacts,
-): PlannedAction {
+  { cluster, view, overview, client, observer }: ActionFacts,
+): Promise<PlannedAction> {
   if (view.leader === undefined) throw new Refusal(CTL_ERRORS.noLeader());
   // The plan lists every member, so an interrupted run is not resumed.
-  const plan = planRollingRestart(cluster, view, { isPending, resumes: false, withinMs: HEALTHY_WITHIN_MS });
+  const request = { isPending, resumes: false, withinMs: HEALTHY_WITHIN_MS };
+  const plan = await readRollingPlan({ cluster, view }, request, client, observer);
   const unhealthy = overview.members.filter(({ level }) => level !== 'ok');
   const effectOn = (name: string): string =>
-    view.members.some((it) => it.name === name)
+    plan.view.members.some((it) => it.name === name)
       ? 'The restart waits up to 5 minutes for it.'
       : 'This plan leaves it out.';
   return {
     preview: async () => ({
-      steps: plan.steps.map(({ kind, name, why }) =>
-        kind === 'switchover'
-          ? `Switch over from ${name} to the best replica, which restarts ${name}. Writes pause briefly.`
-          : `Restart ${name} (${why}), and wait until the cluster is healthy.`,
-      ),
+      steps: plan.steps.map(plannedStepText),
       warnings: [
         ...unhealthy.map(({ name, state }) => `${name} is ${state}. ${effectOn(name)}`),
         ...messagesOf(await reviewRollingRestart(plan, client)),
       ],
     }),
-    run: (options) => runRollingRestart(plan, client, { ...options, prepares }),
+    run: (options) => runRollingRestart(plan, client, { ...options, prepares, confirmed: plan.steps }),
   };
 }
 
@@ -214,6 +216,7 @@ function configChange({ yaml, revision }: ConfigDocument, facts: ActionFacts): P
   const wanted = mapFromYaml(yaml, 'the edited configuration', (message) => syntax.push({ message }));
   const plan = planConfigChange(cluster, view, withPauseOf(stored, wanted));
   return {
+    isExact: true,
     async preview() {
       if (plan === undefined) return { steps: [], warnings: messagesOf(syntax) };
       // The first two lines of a diff name the files.
@@ -256,9 +259,12 @@ function backup(type: BackupType, { cluster, view, client }: ActionFacts): Plann
   return {
     async preview() {
       const { listing, running, problems } = await callFeature(client, member, BACKUP_API.status);
+      // Without a sound backup to build on, the leader takes a full one.
+      const call = { ...BACKUP_API.plan, params: { type } };
+      const taken = type === 'full' ? undefined : await callFeature(client, member, call).catch(() => undefined);
       return {
         steps: [
-          `Copy ${BACKUP_CONTENT[type]} to ${listing?.repository ?? 'the repository'}. The cluster stays online.`,
+          `Copy ${BACKUP_CONTENT[taken?.type ?? type]} to ${listing?.repository ?? 'the repository'}. The cluster stays online.`,
           'Wait until the WAL that the backup needs is in the archive.',
           'Remove the backups that are beyond the retention.',
         ],
@@ -293,6 +299,7 @@ function signalSession(
     transaction_started_at: shown.transactionStartedAt,
   };
   return {
+    isExact: true,
     async preview() {
       const { session, steps, warnings } = await planSignal(client, member, { ...target, allow_unreplicated: true });
       // The action may release a waiting commit only if this plan warns of it.

@@ -1,9 +1,12 @@
 // Plans and starts actions, and shows the cluster's operation records. An action runs on the server, so it continues when its page is closed.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import type { Client, Observer } from '../../../client/client.ts';
+import { unconfirmedLines } from '../../../client/operations/confirmed.ts';
 import { readExisting } from '../../../client/read-cluster.ts';
 import { OperationConflict } from '../../../client/record/operation.ts';
 import type { OperationRecord } from '../../../core/operations/record.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
 import { Refusal } from '../../../system/refusal.ts';
@@ -14,6 +17,7 @@ import type { Action, Operation, Plan } from '../protocol.ts';
 import type { DashboardSource } from '../source.ts';
 import type { ClusterMonitor } from '../state/cluster-monitor.ts';
 import { callerOf, FINISHED_SHOWN, shownOperation, shownOperations } from '../state/shown-operations.ts';
+import type { ActionRequest } from './action.ts';
 import { commandOf, planAction, type PlannedAction } from './definitions.ts';
 
 export interface OperationParts {
@@ -24,6 +28,8 @@ export interface OperationParts {
   /** Called when an action has ended. */
   readonly onEnd: () => void;
 }
+
+type Confirmed = NonNullable<ActionRequest['confirmed']>;
 
 export class Operations {
   readonly #parts: OperationParts;
@@ -49,9 +55,12 @@ export class Operations {
     }
   }
 
-  /** Returns as soon as the action has its record. Throws Refusal if it cannot start. */
-  async start(action: Action, user: string): Promise<Operation> {
+  /** Returns as soon as the action has its record. Throws Refusal if it cannot start, or if its plan is not the confirmed one. */
+  async start({ confirmed, ...action }: ActionRequest, user: string): Promise<Operation> {
+    if (confirmed === undefined)
+      throw new Refusal(DASHBOARD_ERRORS.invalidRequest({ detail: 'it lacks the plan that was confirmed' }));
     const planned = await this.#planned(action, user);
+    if (planned.isExact !== true) assertConfirmed(await planned.preview(), confirmed);
     return new Promise((resolve, reject) => {
       this.#run(planned, callerOf(user), (record) => resolve(shownOperation(record))).catch(reject);
     });
@@ -63,7 +72,7 @@ export class Operations {
   }
 
   async #planned(action: Action, user: string): Promise<PlannedAction> {
-    const { source, monitor, hub } = this.#parts;
+    const { source, monitor, hub, signal } = this.#parts;
     // Without an open page, the members' last answers can be of any age.
     if (!hub.hasListeners) await monitor.refresh();
     const client = clientOf(source, callerOf(user));
@@ -74,6 +83,7 @@ export class Operations {
       overview: monitor.overview(),
       revisions: monitor.editedRevisions,
       client,
+      observer: clockUntil(signal),
     });
   }
 
@@ -103,6 +113,15 @@ export class Operations {
     for (const { id } of finished.slice(0, -FINISHED_SHOWN)) this.#own.delete(id);
     this.publish();
   }
+}
+
+/** Throws Refusal if the steps differ, or if there is a new warning. */
+function assertConfirmed({ steps, warnings }: Confirmed, confirmed: Confirmed): void {
+  const [warning] = unconfirmedLines(warnings, confirmed.warnings);
+  const detail = isDeepStrictEqual(steps, confirmed.steps)
+    ? warning && `there is a new warning: ${warning}`
+    : 'its steps are different now';
+  if (detail !== undefined) throw new Refusal(CTL_ERRORS.planChanged({ detail }));
 }
 
 /** Names a running operation as the pages do. */

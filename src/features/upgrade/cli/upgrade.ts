@@ -1,6 +1,6 @@
 // `kornakctl upgrade`. The work runs as a task on a member, so it continues if this command is interrupted.
-import type { TaskEndpoint } from '../../../client/endpoint.ts';
-import { callFeature } from '../../../client/feature-client.ts';
+import { callFeature, type FeatureCall } from '../../../client/feature-client.ts';
+import { CONFIRMED_VARIABLE, unconfirmedLines } from '../../../client/operations/confirmed.ts';
 import { PARENT_VARIABLE } from '../../../client/operator-identity.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
@@ -8,6 +8,7 @@ import type { ClusterView, Member } from '../../../core/model/cluster.ts';
 import type { TaskRecord } from '../../../core/model/task.ts';
 import { followTask } from '../../../ctl/follow-task.ts';
 import type { Session } from '../../../ctl/session.ts';
+import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { KornakError } from '../../../errors/kornak-error.ts';
@@ -18,7 +19,8 @@ import { failureJson, reportingFailure } from '../../../ctl/output/json-failure.
 import { confirmPlan, print } from '../../../ctl/confirm-plan.ts';
 import { UPGRADE_API } from '../api.ts';
 import { clusterObstacle, refusalOf } from '../check/review.ts';
-import type { UpgradeStatus } from '../protocol.ts';
+import { confirmationOf } from '../costs.ts';
+import type { UpgradePlan, UpgradeStatus } from '../protocol.ts';
 import { hasPrimary } from '../run/afterwards.ts';
 import { upgradeStandby } from './standby.ts';
 import { outcomeLines, planLines } from './texts.ts';
@@ -99,11 +101,21 @@ async function start(command: Command): Promise<void> {
   const plan = await followTask(session, primary, UPGRADE_API.plan, planning);
   if (plan.problems.length > 0) throw new Refusal(refusalOf(plan.problems));
   if (!(await confirm(command, planLines(cluster, plan), plan, `Upgrade cluster ${cluster}?`))) return;
-  const task = await post(command, primary, UPGRADE_API.start, request);
+  const params = { confirmed: confirmation(command, plan) };
+  const task = await post(command, primary, { ...UPGRADE_API.start, params }, request);
   session.terminal.talk(
     `This runs on ${primary.name} even if you interrupt the command. "kornakctl upgrade --resume" waits again.`,
   );
   await follow(command, primary, task, plan);
+}
+
+/** Undefined if nobody was asked. Throws Refusal if the plan says more than the one that setup has shown. */
+function confirmation({ cluster, flags }: Command, plan: UpgradePlan): string | undefined {
+  const shown = process.env[CONFIRMED_VARIABLE]?.split('\n');
+  if (shown === undefined) return flags.force === true ? undefined : confirmationOf(plan);
+  const [added] = unconfirmedLines(planLines(cluster, { ...plan, warnings: [] }), shown);
+  if (added !== undefined) throw new Refusal(CTL_ERRORS.planChanged({ detail: added.trim() }));
+  return confirmationOf(plan);
 }
 
 /** The members need no help to end an interrupted upgrade, so this waits for them. */
@@ -143,14 +155,17 @@ async function undo(command: Command): Promise<void> {
 
 async function finish(command: Command): Promise<void> {
   const primary = leaderOf(command.view);
-  const members = (await statusesOf(command)).flatMap(({ member, part }) =>
-    part === null ? [] : [{ name: member.name, ...part }],
-  );
+  const statuses = await statusesOf(command);
+  const members = statuses.flatMap(({ member, part }) => (part === null ? [] : [{ name: member.name, ...part }]));
   const lines = members.map(({ name, role, from }) =>
     role === 'kept'
       ? `${name} deletes its data of PostgreSQL ${from}, and is cloned. After that, --undo is impossible.`
       : `${name} deletes its old data directory, with any server logs in it.`,
   );
+  for (const { name } of command.view.members.filter((each) => !statuses.some(({ member }) => member === each)))
+    lines.push(
+      `${name} does not answer. If it returns meanwhile, it deletes its old data too, also if it was kept for --undo.`,
+    );
   lines.push('Any backups from before the upgrade then expire according to the retention.');
   if (await confirm(command, lines, { members }, `Finish the upgrade of cluster ${command.cluster}?`))
     await follow(command, primary, await post(command, primary, UPGRADE_API.finish), { members });
@@ -175,7 +190,12 @@ async function statusesOf({ session, view }: Command): Promise<readonly (Upgrade
   return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
 }
 
-function post({ session }: Command, member: Member, endpoint: TaskEndpoint, fields: object = {}): Promise<TaskRecord> {
+function post(
+  { session }: Command,
+  member: Member,
+  endpoint: FeatureCall<TaskRecord>,
+  fields: object = {},
+): Promise<TaskRecord> {
   const body = { ...fields, parent: process.env[PARENT_VARIABLE] || undefined };
   return callFeature(session, member, { ...endpoint, body });
 }

@@ -165,7 +165,14 @@ async function offerRestart(cluster: string, { restart, force }: TuneFlags, sess
   const question = 'Some settings need a restart. Restart the members one at a time now, with a switchover?';
   if (restart === true || (force !== true && (await session.terminal.confirm(question))))
     return rollingRestart(
-      { cluster, isPending: true, isForced: true, ignoresEarlierRun: false, timeout: undefined },
+      {
+        cluster,
+        isPending: true,
+        isForced: force === true,
+        isAgreed: true,
+        ignoresEarlierRun: false,
+        timeout: undefined,
+      },
       session,
     );
   session.terminal.out(
