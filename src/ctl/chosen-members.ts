@@ -1,5 +1,5 @@
 // Selects the members that a command applies to, by role and by name.
-import { type MemberRoleShown, type ShownMember, shownMembers } from '../api/status/cluster-document.ts';
+import { listedRole, type ShownMember, shownMembers } from '../api/status/cluster-document.ts';
 import type { ClusterView, Member } from '../core/model/cluster.ts';
 import { memberNames, namedCluster, readExisting } from '../client/read-cluster.ts';
 import { printedMembers } from './output/print-members.ts';
@@ -41,8 +41,8 @@ export async function chosenMembers(
   const { view } = await readExisting(cluster, session);
   session.terminal.table(printedMembers({ cluster, view, format: 'pretty' }));
   if (view.members.length === 0) throw new Refusal(CTL_ERRORS.noMembers({ cluster }));
-  const roles = new Map(shownMembers(view).map((shown) => [shown.name, shown.role]));
-  const ofRole = view.members.filter(({ name }) => hasRole(roles.get(name), role));
+  const shown = shownMembers(view).filter((each) => hasRole(each, role));
+  const ofRole = view.members.filter(({ name }) => shown.some((each) => each.name === name));
   const chosen = members.length === 0 ? ofRole : ofRole.filter(({ name }) => members.includes(name));
   if (chosen.length === 0) {
     throw new Refusal(
@@ -68,14 +68,14 @@ export async function oneMember(
   const { view } = await read(namedCluster(cluster, session), session);
   return shownMembers(view)
     .filter(({ host }) => host !== undefined)
-    .find((shown) => (member === undefined ? hasRole(shown.role, role ?? 'leader') : shown.name === member));
+    .find((shown) => (member === undefined ? hasRole(shown, role ?? 'leader') : shown.name === member));
 }
 
-/** The leader key decides the role: every member that does not hold it is a replica. */
-function hasRole(shown: MemberRoleShown | undefined, role: MemberRole): boolean {
-  const leads = shown === 'leader' || shown === 'standby_leader';
+/** The leader key decides the role: every member that does not hold it is a replica. During its promotion, the holder is no primary. */
+function hasRole(member: ShownMember, role: MemberRole): boolean {
+  const leads = member.role === 'leader' || member.role === 'standby_leader';
   if (role === 'any') return true;
   if (role === 'leader') return leads;
   if (role === 'replica' || role === 'standby') return !leads;
-  return shown === (role === 'primary' ? 'leader' : 'standby_leader');
+  return listedRole(member) === (role === 'primary' ? 'leader' : 'standby_leader');
 }

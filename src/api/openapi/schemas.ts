@@ -60,7 +60,9 @@ export const statusSchema = z
 const clusterMember = z
   .object({
     name: string('Name of the member.'),
-    role: z.enum(['leader', 'standby_leader', 'sync_standby', 'quorum_standby', 'replica']),
+    role: z
+      .enum(['leader', 'promoted', 'standby_leader', 'sync_standby', 'quorum_standby', 'replica'])
+      .describe('`promoted` holds the leader lock, and does not accept writes yet.'),
     state: string('State of replication if the member replicates, otherwise state of PostgreSQL.'),
     api_url: string('URL of its status document.'),
     host: string('Host of PostgreSQL.'),
@@ -79,7 +81,9 @@ const clusterMember = z
 export const clusterSchema = z.object({
   members: z.array(clusterMember),
   pause: pause.optional(),
-  scheduled_switchover: map('`at`, `from`, `to` and `site` of a scheduled switchover.').optional(),
+  scheduled_switchover: map(
+    '`at`, `from`, `to` and `site` of a scheduled switchover. `to` is the candidate, or `site NAME`.',
+  ).optional(),
   scope,
 });
 

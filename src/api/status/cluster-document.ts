@@ -1,7 +1,9 @@
 import type { ClusterView, Member, MemberData } from '../../core/model/cluster.ts';
 import { type Lsn, lsnToText } from '../../core/model/lsn.ts';
+import { targetText } from '../../core/operations/leader-change.ts';
 import { forAnyone, restartReasonForAnyone } from './for-anyone.ts';
 
+/** The holder of the leader lock is a `leader` even while it is being promoted. Setup exchanges these values between releases. */
 export type MemberRoleShown = 'leader' | 'standby_leader' | 'sync_standby' | 'quorum_standby' | 'replica';
 
 /** `unknown` if the member has not published its position. */
@@ -24,14 +26,20 @@ export function shownMembers(view: ClusterView): readonly ShownMember[] {
   return view.members.map((member) => shownMember(member, view));
 }
 
+/** The role that users see. As in Patroni 5.0, the holder of the leader lock is `promoted` while its promotion runs. */
+export function listedRole({ role, data }: ShownMember): MemberRoleShown | 'promoted' {
+  return role === 'leader' && data.role === 'promoted' ? 'promoted' : role;
+}
+
 /** The document of `GET /cluster`. */
 export function clusterDocument(view: ClusterView, scope: string): Readonly<Record<string, unknown>> {
-  const { scheduledAt, leader, candidate, site } = view.failover.value ?? {};
+  const request = view.failover.value ?? {};
+  const { scheduledAt, leader, site } = request;
   return {
     members: shownMembers(view).map(memberFields),
     pause: view.config.value?.paused === true ? true : undefined,
     scheduled_switchover:
-      scheduledAt === undefined ? undefined : { at: scheduledAt, from: leader, to: candidate, site },
+      scheduledAt === undefined ? undefined : { at: scheduledAt, from: leader, to: targetText(request), site },
     scope,
   };
 }
@@ -79,10 +87,11 @@ export function addressOf(connUrl: string | undefined): Pick<ShownMember, 'host'
   return { host: match[1] ?? match[2], port: match[3] === undefined ? 5432 : Number(match[3]) };
 }
 
-function memberFields({ name, role, state, data, host, port, lags }: ShownMember): Readonly<Record<string, unknown>> {
+function memberFields(member: ShownMember): Readonly<Record<string, unknown>> {
+  const { name, state, data, host, port, lags } = member;
   return {
     name,
-    role,
+    role: listedRole(member),
     state,
     api_url: data.apiUrl,
     host,

@@ -29,11 +29,12 @@ export function wantedFrom(path: Action, body: JsonObject, now: Now): Wanted | A
   const allowsAsync = fieldOf(body, 'allow_async') ?? false;
   if (typeof allowsAsync !== 'boolean')
     return page(400, API_ERRORS.invalidField({ field: 'allow_async', expected: 'a boolean' }));
+  const candidate = textOf(body, 'candidate') ?? textOf(body, 'member');
   const wanted = {
     allowsAsync,
     leader: textOf(body, 'leader'),
-    candidate: textOf(body, 'candidate') ?? textOf(body, 'member'),
-    site: textOf(body, 'site'),
+    candidate,
+    site: candidate === undefined ? textOf(body, 'site') : undefined,
     scheduledAt: textOf(body, 'scheduled_at'),
   };
   const refusal = firstRefusal(path, wanted, now);

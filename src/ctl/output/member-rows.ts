@@ -1,5 +1,5 @@
 // The members of a cluster as table rows, independent of the output format.
-import { type LagShown, type ShownMember, shownMembers } from '../../api/status/cluster-document.ts';
+import { type LagShown, listedRole, type ShownMember, shownMembers } from '../../api/status/cluster-document.ts';
 import type { ClusterView, MemberData, SettingsStatus, Tags, TagValue } from '../../core/model/cluster.ts';
 import { fitnessLabels } from '../../client/members/trouble.ts';
 
@@ -35,12 +35,14 @@ export function memberRows(view: ClusterView): readonly MemberRow[] {
 }
 
 function memberRow(member: ShownMember, withPort: boolean): MemberRow {
-  const { name, role, state, data, host, port } = member;
+  const { name, state, data, host, port } = member;
   return {
     Site: data.site ?? '',
     Member: name,
     Host: host === undefined ? '' : withPort ? `${host}:${port ?? 5432}` : host,
-    Role: role.replace('_', ' ').replaceAll(/\b[a-z]/g, (letter) => letter.toUpperCase()),
+    Role: listedRole(member)
+      .replace('_', ' ')
+      .replaceAll(/\b[a-z]/g, (letter) => letter.toUpperCase()),
     State: state,
     TL: data.timeline ?? '',
     ...lagCells(member),

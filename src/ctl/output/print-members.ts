@@ -14,6 +14,8 @@ export interface MembersShown {
   readonly isExtended?: boolean;
   /** Order by replication topology, with one line for each member. */
   readonly isTree?: boolean | undefined;
+  /** Show only the members of this site. The columns and the title stay those of the whole cluster. */
+  readonly site?: string | undefined;
 }
 
 /** Longer restart reasons make the table unreadable. */
@@ -55,12 +57,22 @@ type ExtraName = (typeof EXTRA_NAMES)[number];
 const RARE: ReadonlySet<ExtraName> = new Set(['Healing', 'Trouble']);
 
 /** Formats the members of a cluster. The pretty format adds maintenance mode and a scheduled switchover below the table. */
-export function printedMembers({ cluster, view, format, isExtended, isTree = false }: MembersShown): string {
+export function printedMembers({
+  cluster,
+  view,
+  format,
+  isExtended,
+  isTree = false,
+  site: wanted,
+}: MembersShown): string {
   const rows = isTree ? asTree(memberRows(view), view.leader?.name) : memberRows(view);
   const isShown = (name: ExtraName): boolean =>
     (isExtended === true && !RARE.has(name)) || rows.some((row) => !isEmpty(row[name]));
   const extras = EXTRA_NAMES.filter(isShown);
-  const site = rows.some(({ Site }) => Site !== '') ? (['Site'] as const) : [];
+  const [common = '', ...others] = new Set(rows.map(({ Site }) => Site));
+  const site = others.length > 0 ? (['Site'] as const) : [];
+  const siteTitle = others.length === 0 && common !== '' ? `Site: ${common}, ` : '';
+  const listed = rows.filter(({ Site }) => wanted === undefined || Site === wanted);
   const isPretty = format === 'pretty';
   const table = printedRows(format, {
     columns: [
@@ -70,12 +82,12 @@ export function printedMembers({ cluster, view, format, isExtended, isTree = fal
       ...extras.map((title) => ({ title })),
     ],
     names: ['Cluster', ...site, ...FIXED_NAMES, ...extras],
-    rows: rows.map((row) => [
+    rows: listed.map((row) => [
       ...(isPretty ? [] : [optionalCell(cluster)]),
       ...[...site, ...FIXED_NAMES].map((name) => optionalCell(row[name])),
       ...extras.map((name) => extraCell(row, name, isTree)),
     ]),
-    title: ` Cluster: ${cluster} (${systemIdOf(view)}) `,
+    title: ` ${siteTitle}Cluster: ${cluster} (${systemIdOf(view)}) `,
   });
   return [table, ...(isPretty ? footer(view) : [])].join('\n');
 }

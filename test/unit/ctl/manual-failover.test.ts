@@ -42,7 +42,7 @@ test('a switchover prompts in order, sends one request and shows the cluster bef
     'Primary [postgresql0]: ',
     "Candidate ['postgresql1'] []: ",
     'When should the switchover take place (e.g. 2026-11-23T07:38 )  [now]: ',
-    'Are you sure you want to switchover cluster batman, demoting current leader postgresql0? [y/N]: ',
+    'Are you sure you want to perform switchover in cluster batman, demoting current leader postgresql0? [y/N]: ',
   ]);
   expect(open.calls).toMatchObject([
     {
@@ -75,7 +75,7 @@ test('--force skips all prompts', async () => {
 test('a failover is sent to the candidate if the cluster has no leader', async () => {
   const open = session({ clusters: { batman: LEADERLESS }, answers: ['y'] });
   expect(await manualFailover('failover', { ...NONE, candidate: 'postgresql1' }, open)).toBe(0);
-  expect(open.terminal.questions).toEqual(['Are you sure you want to failover cluster batman? [y/N]: ']);
+  expect(open.terminal.questions).toEqual(['Are you sure you want to perform failover in cluster batman? [y/N]: ']);
   expect(open.calls).toMatchObject([{ url: 'http://127.0.0.1:38009/failover', body: { candidate: 'postgresql1' } }]);
 });
 

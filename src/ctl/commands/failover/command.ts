@@ -59,7 +59,11 @@ export const failoverCommand = command('failover [cluster]', {
   similar: ['switchover', 'promote-cluster'],
   page: 'docs/operate/switchover.md#manual-failover',
   placement: 'changes',
-  options: { '--candidate <member>': 'the member to promote', ...PLAN_OPTIONS },
+  options: {
+    '--candidate <member>': 'the member to promote',
+    '--site <site>': 'instead of --candidate: ask which member of this site to promote',
+    ...PLAN_OPTIONS,
+  },
 }).run(async (input, session, context) => {
   const options = { ...input, allowsAsync: false, prepare: prepares({ prepare: true }, context) };
   return (await import('./manual-failover.ts')).manualFailover('failover', options, session);

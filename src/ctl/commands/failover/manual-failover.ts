@@ -10,8 +10,9 @@ import {
   possibleCandidates,
   runLeaderChange,
 } from '../../../client/operations/switchover.ts';
-import { namedCluster, readExisting, tryRead } from '../../../client/read-cluster.ts';
+import { memberNames, namedCluster, readExisting, tryRead } from '../../../client/read-cluster.ts';
 import { OperationConflict } from '../../../client/record/operation.ts';
+import type { Member } from '../../../core/model/cluster.ts';
 import { siteOf } from '../../../core/model/sites.ts';
 import { type LeaderAction, targetText } from '../../../core/operations/leader-change.ts';
 import { isStandbyCluster } from '../../../core/settings/is-standby-cluster.ts';
@@ -25,7 +26,9 @@ import { localStamp } from '../../output/local-time.ts';
 import { printFailure } from '../../output/print-failure.ts';
 import { printedMembers } from '../../output/print-members.ts';
 import { confirmPlan, type PlanFlags } from '../../confirm-plan.ts';
+import { siteError } from '../../known-site.ts';
 import { preparationIn, runFromTerminal } from '../../run-operation.ts';
+import { assertNoNewLeader } from '../../same-leader.ts';
 import { scheduledTime } from '../../time-options.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
@@ -37,6 +40,8 @@ export interface ManualFailoverOptions extends SwitchoverFlags {
   readonly cluster: string | undefined;
   readonly allowsAsync?: boolean;
 }
+
+type Ask = (question: string, fallback: string) => Promise<string>;
 
 const WORDS = {
   switchover: { title: 'Switchover', done: 'Switched over' },
@@ -54,12 +59,12 @@ export async function manualFailover(
   const view = action === 'switchover' ? await withLoginsTried(stored, session) : stored;
   terminal.out('Current cluster topology');
   terminal.table(printedMembers({ cluster, view, format: 'pretty' }));
-  const plan = await askForPlan({ action, cluster, view, allowsAsync: options.allowsAsync }, options, terminal);
+  const plan = await askForPlan({ action, cluster, view, allowsAsync: options.allowsAsync }, options, session);
   // A failover must not wait for the primary.
   const losses = action === 'switchover' ? await survivalWarnings(view, session, plan.request.candidate) : [];
   for (const warning of [...plan.warnings, ...losses]) terminal.talk(warningText(warning));
   if (options.dryRun === true) checkCandidate(plan, terminal);
-  if (!(await confirm(plan, options, terminal))) return 0;
+  if (!(await confirm(plan, options, session))) return 0;
   const print = (text: string): void => terminal.out(`${localStamp(terminal.now())} ${text}`);
   const onFallback = (): void => print(`Could not ${action} using Patroni api, falling back to DCS`);
   let isAsAsked: boolean;
@@ -113,8 +118,9 @@ function checkCandidate({ action, request, isAsynchronous }: LeaderChangePlan, t
 async function askForPlan(
   change: LeaderChange,
   options: ManualFailoverOptions,
-  terminal: Terminal,
+  session: Session,
 ): Promise<LeaderChangePlan> {
+  const { terminal } = session;
   const { action, view } = change;
   const isForced = options.force === true || options.dryRun === true;
   const ask = async (question: string, fallback: string): Promise<string> =>
@@ -124,10 +130,7 @@ async function askForPlan(
     action === 'switchover'
       ? currentLeader(change, options.leader ?? options.primary ?? (await ask(title, currentLeader(change))))
       : undefined;
-  const names = possibleCandidates(change).map(({ name }) => `'${name}'`);
-  const { site } = options;
-  const given = options.candidate ?? (site === undefined ? undefined : '');
-  const candidate = (given ?? (await ask(`Candidate [${names.join(', ')}]`, ''))) || undefined;
+  const { candidate, site } = await askForTarget(change, options, siteOnlyFilters(action, session), ask);
   const immediate = planLeaderChange(change, { leader, candidate, site });
   if (action === 'failover') return immediate;
   const question = (example: string): string => `When should the switchover take place (e.g. ${example} ) `;
@@ -138,17 +141,65 @@ async function askForPlan(
   return planLeaderChange(change, { leader, candidate, site, scheduledAt });
 }
 
-async function confirm(
-  { action, cluster, view, request, isAsynchronous }: LeaderChangePlan,
-  flags: PlanFlags,
-  terminal: Terminal,
-): Promise<boolean> {
+/** As in patronictl, --site then narrows the question for a candidate. kornakctl's switchover takes it as the answer. */
+function siteOnlyFilters(action: LeaderAction, { isPatronictl }: Session): boolean {
+  return action === 'failover' || isPatronictl === true;
+}
+
+async function askForTarget(
+  change: LeaderChange,
+  { candidate: given, site }: ManualFailoverOptions,
+  isFilter: boolean,
+  ask: Ask,
+): Promise<{ readonly candidate: string | undefined; readonly site?: string | undefined }> {
+  if (site !== undefined && !isFilter) return { candidate: given || undefined, site };
+  if (site !== undefined && given !== undefined) throw new Refusal(CTL_ERRORS.candidateAndSite());
+  const candidate = given ?? (await askForCandidate(change, site, ask));
+  return candidate === '' ? { candidate: undefined, site } : { candidate };
+}
+
+/** Empty leaves the choice to the cluster. */
+async function askForCandidate(change: LeaderChange, site: string | undefined, ask: Ask): Promise<string> {
+  const offered = candidatesIn(site, change);
+  const name = await ask(`Candidate [${offered.map((each) => `'${each.name}'`).join(', ')}]`, '');
+  const names = memberNames(offered);
+  if (name === '' && change.action === 'failover') throw new Refusal(CTL_ERRORS.candidateRequired({ names }));
+  if (
+    site !== undefined &&
+    name !== '' &&
+    name !== change.view.leader?.name &&
+    !offered.some((each) => each.name === name)
+  )
+    throw new Refusal(CTL_ERRORS.candidateOutsideSite({ name, site, cluster: change.cluster, names }));
+  return name;
+}
+
+/** Throws Refusal if there are none. */
+function candidatesIn(site: string | undefined, change: LeaderChange): readonly Member[] {
+  const typo = siteError(change.cluster, change.view, site);
+  if (typo !== undefined) throw new Refusal(typo);
+  const members = change.view.members.filter(({ data }) => site === undefined || data.site === site);
+  return possibleCandidates({ ...change, view: { ...change.view, members } });
+}
+
+/** What the question says about the current leader, and about a change of site. */
+function demotionText({ view, request: { candidate, site } }: LeaderChangePlan): string {
+  const from = view.status.currentSite;
+  const to = candidate === undefined ? site : siteOf(view.members, candidate);
+  const move =
+    from === undefined || to === undefined || from === to ? '' : ` in site ${from} and switching to site ${to}`;
+  return `${view.leader === undefined ? '' : `, demoting current leader ${view.leader.name}`}${move}`;
+}
+
+async function confirm(change: LeaderChangePlan, flags: PlanFlags, session: Session): Promise<boolean> {
+  const { terminal } = session;
+  const { action, cluster, request, isAsynchronous } = change;
   const { candidate, scheduledAt } = request;
-  const demoting = view.leader === undefined ? '' : `, demoting current leader ${view.leader.name}`;
+  const demoting = demotionText(change);
   const subjects = [
     ...(action === 'failover' && isAsynchronous ? [`failover to the asynchronous node ${candidate}`] : []),
     scheduledAt === undefined
-      ? `${action} cluster ${cluster}${demoting}`
+      ? `perform ${action} in cluster ${cluster}${demoting}`
       : `schedule ${action} of cluster ${cluster} at ${scheduledAt}${demoting}`,
   ];
   const when = scheduledAt === undefined ? '' : ` at ${scheduledAt}`;
@@ -159,6 +210,8 @@ async function confirm(
   for (const subject of subjects)
     if (!(await confirmPlan({ ...plan, question: `Are you sure you want to ${subject}?` }, flags, terminal)))
       return false;
+  // A switchover's request names the leader, and a failover's does not.
+  if (action === 'failover' && flags.force !== true) await assertNoNewLeader(change, () => true, session);
   return true;
 }
 

@@ -12,6 +12,7 @@ export const listCommand = command('list [clusters...]', {
     ...WATCH,
     ...FORMAT,
     '-e, --extended': 'also show empty columns',
+    '--site <site>': 'show only the members of this site',
     '-t, --timestamp': 'print a timestamp before the table',
     ...JSON_ROWS,
   },
@@ -27,7 +28,7 @@ export const topologyCommand = command('topology [clusters...]', {
 }).run((input, session) => list({ ...input, format: input.json ? 'json' : 'pretty' }, input.json !== true, session));
 
 async function list(input: InputOf<typeof listCommand>, isTree: boolean, session: Session): Promise<number> {
-  const { clusters, format, extended: isExtended = false, timestamp: withTimestamp = false } = input;
-  const options = { clusters, format, isExtended, isTree, withTimestamp, everyMs: watchIntervalMs(input) };
+  const { clusters, format, site, extended: isExtended = false, timestamp: withTimestamp = false } = input;
+  const options = { clusters, format, site, isExtended, isTree, withTimestamp, everyMs: watchIntervalMs(input) };
   return (await import('./list.ts')).list(options, session);
 }

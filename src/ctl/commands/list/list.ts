@@ -6,6 +6,7 @@ import type { Format } from '../../output/format.ts';
 import { refusedExit, type Session } from '../../session.ts';
 import { watched } from '../../terminal/watched.ts';
 import { causeLines } from './causes.ts';
+import { siteError } from '../../known-site.ts';
 import { formatProblem } from '../../../errors/problem.ts';
 import { noSuchCluster } from '../../../client/read-cluster.ts';
 import { isUnfinished, type OperationRecord, operationText, phaseText } from '../../../core/operations/record.ts';
@@ -14,6 +15,7 @@ export interface ListOptions {
   /** If empty, the configured `scope`. */
   readonly clusters: readonly string[];
   readonly format: Format;
+  readonly site?: string | undefined;
   readonly isExtended: boolean;
   readonly isTree?: boolean;
   readonly withTimestamp: boolean;
@@ -26,28 +28,30 @@ export async function list(options: ListOptions, session: Session): Promise<numb
   const { terminal } = session;
   const clusters = namedClusters(options.clusters, session);
   if (clusters.length === 0) return refusedExit(session);
-  let lacksCluster = false;
+  let isUnknown = false;
   await watched(options.everyMs, terminal, async () => {
     const texts = await Promise.all(
       clusters.map(async (cluster) => {
         const reading = await session.dcs.read(cluster);
-        lacksCluster ||= reading.isAbsent === true;
+        const typo = reading.isAbsent === true ? undefined : siteError(cluster, reading.view, options.site);
+        if (typo !== undefined && !isUnknown) terminal.talk(formatProblem(typo));
+        isUnknown ||= reading.isAbsent === true || typo !== undefined;
         return shown(cluster, reading, options, session);
       }),
     );
     return texts.flatMap((text) => (options.withTimestamp ? [localSeconds(terminal.now()), text] : [text]));
   });
-  return lacksCluster && !options.everyMs ? refusedExit(session) : 0;
+  return isUnknown && !options.everyMs ? refusedExit(session) : 0;
 }
 
 async function shown(
   cluster: string,
   reading: ClusterReading,
-  { format, isExtended, isTree, everyMs = 0 }: ListOptions,
+  { format, site, isExtended, isTree, everyMs = 0 }: ListOptions,
   session: Session,
 ): Promise<string> {
   const { view, isAbsent = false } = reading;
-  const members = printedMembers({ cluster, view, format, isExtended, isTree });
+  const members = printedMembers({ cluster, view, format, site, isExtended, isTree });
   const notes = isAbsent
     ? [formatProblem(await noSuchCluster(cluster, session))]
     : [...noPrimaryLines(cluster, view), ...(await causeLines(reading, session))];
