@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { reasonOf } from '../core/basics/thrown.ts';
 import type { DynamicConfig } from '../core/settings/dynamic-config.ts';
+import { remoteName } from '../core/settings/remote-name.ts';
 import { isSameName, parseSyncNames } from '../core/sync/sync-names.ts';
 import { REPLICATION_ERRORS } from '../errors/replication.ts';
 import type { PostgresOptions } from '../postgres/access/base/options.ts';
@@ -38,7 +39,7 @@ export async function refuseRenamedStandby(
   );
   if (found === undefined) return;
   const { name: oldName, setting } = found;
-  const newName = isRemote && config.standbyApplicationName !== 'member' ? `${scope}/${memberName}` : memberName;
+  const newName = isRemote ? remoteName(config, scope, memberName) : memberName;
   const isListed = (name: string): boolean => parseSyncNames(setting).names.some((each) => isSameName(each, name));
   if (!isListed(oldName) || isListed(newName)) return;
   const refusal = isRemote

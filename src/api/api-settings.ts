@@ -32,6 +32,9 @@ export interface ApiSettings {
   readonly extraHeaders?: Readonly<Record<string, string>>;
   /** The listen backlog. */
   readonly requestQueueSize?: number | undefined;
+  readonly handshakeTimeoutMs?: number;
+  /** For receiving a request, including its body. */
+  readonly requestTimeoutMs?: number;
 }
 
 /** Reads the TLS files. Rejects if they are unreadable or do not match. */

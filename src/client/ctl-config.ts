@@ -6,7 +6,7 @@ import { formatFinding } from '../config/finding.ts';
 import type { CtlAccess, EtcdConfig } from '../config/local-config.ts';
 import type { Report } from '../config/report.ts';
 import { reviewSecurityKeys } from '../config/review/review-keys.ts';
-import { reviewEtcdSecurity } from '../config/review/review-security.ts';
+import { reviewEtcdSecurity, reviewSkippedCheck } from '../config/review/review-security.ts';
 import { CTL, ctlAccess } from '../config/sections/ctl.ts';
 import { ETCD } from '../config/sections/etcd.ts';
 import { RESTAPI_FOR_CLIENTS } from '../config/sections/restapi.ts';
@@ -59,6 +59,7 @@ export function decodeCtlConfig(report: Report, options: CtlOptions, warn: (line
   const etcd = etcdFrom(report, dcs?.endpoint);
   reviewSecurityKeys(report, [CTL.key, ETCD.key, RESTAPI_FOR_CLIENTS.key]);
   if (dcs === undefined) reviewEtcdSecurity(etcd, report);
+  else reviewSkippedCheck(etcd, report);
   for (const found of report.findings) warn(formatFinding(found));
   const scope = textOf(document.map, 'scope');
   return {
@@ -144,7 +145,17 @@ function etcdFrom(report: Report, endpoint: string | undefined): EtcdConfig {
   if (endpoint === undefined) return decodeSection(ETCD, report);
   const withoutAddress = { host: 'localhost', hosts: null, url: null, proxy: null, port: null, protocol: null };
   const etcd = decodeSection(ETCD, report, { ...mapAt(report.document, [ETCD.key]), ...withoutAddress });
-  return { ...etcd, endpoints: [endpoint], srv: undefined };
+  // A file that skips a check for its own etcd has not asked for that with another one.
+  const keepsCheck = etcd.check === 'alternative names' || !namesOtherEtcd(report, endpoint);
+  return { ...etcd, endpoints: [endpoint], srv: undefined, check: keepsCheck ? etcd.check : 'full' };
+}
+
+function namesOtherEtcd({ document }: Report, endpoint: string): boolean {
+  const report: Report = { document, findings: [] };
+  const own = ETCD.decode(document.map[ETCD.key], { path: [ETCD.key], report });
+  const error = report.findings.find(({ severity }) => severity === 'error');
+  // A section without an address is meant for whichever etcd is named.
+  return error === undefined ? !own.endpoints.includes(endpoint) : error.kind !== 'missingKey';
 }
 
 function ownApiUrl(restapi: SettingMap): string | undefined {

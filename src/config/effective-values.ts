@@ -25,8 +25,8 @@ export interface InEffect {
 type Leaf = readonly [path: Path, value: unknown];
 
 const DYNAMIC_SOURCE = '/config';
-/** Keys that are left out here. Parameters, pg_hba and pg_ident are reported by their merged result instead. */
-const MERGED = /^(bootstrap\.|postgresql\.(parameters|pg_hba_|pg_ident_))/;
+/** Keys that are left out here. Parameters, pg_hba, pg_ident and pg_hosts are reported by their merged result instead. */
+const MERGED = /^(bootstrap\.|postgresql\.(parameters|pg_hba_|pg_ident_|pg_hosts_))/;
 
 export function effectiveValues(
   inEffect: InEffect,
@@ -108,7 +108,7 @@ function serverValues(inEffect: InEffect, role: SettingsRole, majorVersion: numb
     };
     return { key: `postgresql.parameters.${name}`, value: text, source: sources[from] };
   });
-  const lists = Object.entries({ pg_hba: ofRole.pgHba, pg_ident: ofRole.pgIdent })
+  const lists = Object.entries({ pg_hba: ofRole.pgHba, pg_ident: ofRole.pgIdent, pg_hosts: ofRole.pgHosts })
     .filter(([, value]) => value !== undefined)
     .map(([key, value]) => ({
       key: `postgresql.${key}`,

@@ -130,6 +130,11 @@ export const CONFIG_ERRORS = {
     message: 'security setting is not in effect: {detail}',
     hint: 'add the setting that it depends on; until then it protects nothing',
   }),
+  unverifiedEtcd: defineError({
+    code: 'KN3203',
+    message: "a check of etcd's certificate is turned off: {detail}",
+    hint: 'give etcd a certificate that names its hosts, put its CA into etcd3.cacert, and remove this setting',
+  }),
 
   // Checks against this host.
   unusablePath: defineError({

@@ -109,7 +109,7 @@ export const REPLICATION_ERRORS = {
     code: 'KN8108',
     message:
       'not taking over this standby: it would connect as "{newName}" instead of "{oldName}", and commits in the remote cluster wait for the old name (synchronous_standby_names there is {setting})',
-    hint: 'add "{newName}" to that setting, in double quotes, or remove the old name; then start this agent again; PostgreSQL was left as it was',
+    hint: 'set standby_cluster.application_name to the old name, or add "{newName}" to that setting, in double quotes, or remove the old name; then start this agent again; PostgreSQL was left as it was',
   }),
 
   // Crashes, failed starts and storage

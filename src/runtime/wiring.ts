@@ -4,6 +4,7 @@ import type { Keys } from '../core/layout/keys.ts';
 import type { PostmasterId } from '../core/model/local-postgres.ts';
 import type { Self } from '../core/model/observation.ts';
 import { known } from '../core/model/seen.ts';
+import { withPreviousPolicy } from '../core/settings/cross-site-policy.ts';
 import { type DynamicConfig, decodeDynamicConfig } from '../core/settings/dynamic-config.ts';
 import type { Callbacks } from '../ports/callbacks.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -155,8 +156,12 @@ export function wire(ports: RuntimePorts, options: { readonly self: Self; readon
 /** The last valid configuration stays in effect while the key is absent or invalid. */
 function configInEffect(mirror: Mirror, self: Self): () => DynamicConfig {
   let last = decodeDynamicConfig(self.initialConfig).config;
+  let hasAccepted = self.hasKeptConfig === true;
   return () => {
-    last = known(mirror.view())?.config.value ?? last;
+    const stated = known(mirror.view())?.config.value;
+    if (stated === undefined) return last;
+    last = withPreviousPolicy(stated, hasAccepted ? last : undefined);
+    hasAccepted = true;
     return last;
   };
 }

@@ -1,3 +1,4 @@
+import type { CertificateCheck } from '../core/model/certificate-check.ts';
 import type { Redacted } from '../core/model/redacted.ts';
 import type { Clock } from '../ports/clock.ts';
 import { srvEndpoints } from './discovery.ts';
@@ -14,13 +15,14 @@ export interface EtcdAccess {
   readonly caFile: string | undefined;
   readonly certFile: string | undefined;
   readonly keyFile: string | undefined;
+  readonly check?: CertificateCheck;
   readonly versionPrefix: string | undefined;
 }
 
 /** Endpoints on this machine come first, then those from SRV records, then the configured ones. The list may be empty. */
 export async function etcdOptionsOf(access: EtcdAccess, clock: Clock, defaultCa: () => string[]): Promise<EtcdOptions> {
   const { srv: domain, srvSuffix: suffix, username, password, versionPrefix } = access;
-  const tls = { ca: access.caFile, defaultCa, cert: access.certFile, key: access.keyFile };
+  const tls = { ca: access.caFile, defaultCa, cert: access.certFile, key: access.keyFile, check: access.check };
   const named = domain === undefined ? [] : await srvEndpoints({ domain, suffix, tls, clock });
   return {
     endpoints: await localFirst([...new Set([...named, ...access.endpoints])]),

@@ -1,3 +1,4 @@
+import type { CertificateCheck } from '../core/model/certificate-check.ts';
 import type { Clock } from '../ports/clock.ts';
 
 /** Paths, not contents: a renewed certificate is read again without a restart. */
@@ -8,6 +9,8 @@ export interface TlsFiles {
   readonly cert: string | undefined;
   /** Undefined if the key is in the certificate file. */
   readonly key: string | undefined;
+  /** The default is `full`. */
+  readonly check?: CertificateCheck | undefined;
 }
 
 export interface EtcdOptions {

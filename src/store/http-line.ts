@@ -11,7 +11,7 @@ import {
   type Outgoing,
   type Request,
 } from './http-request.ts';
-import { readTls, tlsStamp } from './tls-material.ts';
+import { readTls, tlsStamp, verification } from './tls-material.ts';
 
 export type Exchange =
   | { readonly kind: 'answered'; readonly status: number; readonly body: string; readonly sentAtMs: number }
@@ -123,7 +123,8 @@ export class HttpLine {
     if (this.#url.protocol === 'http:') return { agent: new http.Agent(settings), stamp: tlsStamp(this.#tls) };
     const tls = readTls(this.#tls);
     if (tls.kind === 'unusable') return tls.why;
-    return { agent: new https.Agent({ ...settings, secureContext: tls.context }), stamp: tls.stamp };
+    const agent = new https.Agent({ ...settings, ...verification(this.#tls?.check), secureContext: tls.context });
+    return { agent, stamp: tls.stamp };
   }
 
   /** Called when a request has failed or is overdue. */

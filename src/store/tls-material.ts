@@ -1,6 +1,13 @@
-// Reads the current contents of the TLS files.
+// The TLS options for a connection to etcd, with the current contents of the files.
 import { statSync } from 'node:fs';
-import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import {
+  checkServerIdentity,
+  type ConnectionOptions,
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+} from 'node:tls';
+import type { CertificateCheck } from '../core/model/certificate-check.ts';
 import { readInputSync } from '../system/read-input.ts';
 import type { TlsFiles } from './etcd-options.ts';
 
@@ -16,6 +23,21 @@ export function readTls(files: TlsFiles | undefined): TlsMaterial {
     const reason = error instanceof Error ? error.message : 'unknown error';
     return { kind: 'unusable', why: `cannot load the TLS certificate, key or CA: ${reason}` };
   }
+}
+
+const IDENTITY_CHECKS: Readonly<Record<CertificateCheck, typeof checkServerIdentity>> = {
+  none: () => undefined,
+  authority: () => undefined,
+  full: checkServerIdentity,
+  'alternative names': (host, certificate) =>
+    checkServerIdentity(host, { ...certificate, subject: { ...certificate.subject, CN: '' } }),
+};
+
+/** `rejectUnauthorized` is always given, because NODE_TLS_REJECT_UNAUTHORIZED would decide otherwise. */
+export function verification(
+  check: CertificateCheck = 'full',
+): Pick<ConnectionOptions, 'rejectUnauthorized' | 'checkServerIdentity'> {
+  return { rejectUnauthorized: check !== 'none', checkServerIdentity: IDENTITY_CHECKS[check] };
 }
 
 /** Changes when one of the files does. */

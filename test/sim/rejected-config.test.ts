@@ -37,7 +37,7 @@ class Scene {
   async reject(): Promise<SimMember> {
     await this.run(30);
     this.#isRejected = true;
-    this.cluster.operator.changeConfig({ synchronous_cross_site: 'prefer-remote' });
+    this.cluster.operator.changeConfig({ synchronous_node_count: 0 });
     await this.run(1);
     return this.cluster.leader() ?? expect.fail('the cluster has no leader');
   }
@@ -112,7 +112,7 @@ describe.each([
     await scene.rebootAll();
     expect(scene.cluster.leader()?.name).toBeUndefined();
     expect(scene.cluster.rules.get('V34')).toBeGreaterThan(0);
-    scene.cluster.operator.changeConfig({ synchronous_cross_site: 'prefer_remote' });
+    scene.cluster.operator.changeConfig({ synchronous_node_count: 1 });
     await scene.run(15);
     expect(scene.cluster.leader()).toBeDefined();
   });

@@ -15,7 +15,8 @@ export interface Certificates {
   remove(): void;
 }
 
-export function makeCertificates(): Certificates {
+/** `commonName` gives the server a certificate with that name and no alternative names. */
+export function makeCertificates(commonName?: string): Certificates {
   const dir = mkdtempSync(join(tmpdir(), 'certificates-'));
   const at = (name: string) => join(dir, name);
   const openssl = (...args: readonly string[]) => execFileSync('openssl', args, { cwd: dir, stdio: 'pipe' });
@@ -28,7 +29,8 @@ export function makeCertificates(): Certificates {
     openssl('x509', '-req', '-in', `${name}.csr`, '-out', `${name}.crt`, ...signer);
   };
   // etcd's gateway dials its own server with the server's certificate, so that must do for a client too.
-  sign('server', '/CN=server', 'subjectAltName=IP:127.0.0.1\nextendedKeyUsage=serverAuth,clientAuth\n');
+  const names = commonName === undefined ? 'subjectAltName=IP:127.0.0.1\n' : '';
+  sign('server', `/CN=${commonName ?? 'server'}`, `${names}extendedKeyUsage=serverAuth,clientAuth\n`);
   // With a common name etcd would refuse it at the gateway once users exist.
   const renewClient = () => sign('client', '/O=test', 'extendedKeyUsage=clientAuth\n');
   renewClient();

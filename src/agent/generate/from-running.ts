@@ -13,6 +13,7 @@ import { deadlineIn } from '../../system/deadline.ts';
 import { withHint } from '../../postgres/access/base/problems.ts';
 import { pidFrom } from '../../postgres/access/processes/find-postmaster.ts';
 import { executable } from '../../system/process-table.ts';
+import { exists } from '../../system/write-file.ts';
 import { type SqlPlace, withConnection } from '../../postgres/access/sql/sql-connection.ts';
 import { placeFromDsn } from './place-from-dsn.ts';
 import { UNKNOWN } from './sample.ts';
@@ -48,7 +49,7 @@ export async function fromRunning(address: string, dsn: string | undefined, cloc
     if (name === SYNC_NAMES && synchronous !== undefined) return false;
     const rule = controlledParameter(name);
     return rule === undefined
-      ? (isGiven || /^(hba|ident)_file$/.test(name)) && !ELSEWHERE.test(name)
+      ? (isGiven || /^(hba|ident|hosts)_file$/.test(name)) && !ELSEWHERE.test(name)
       : rule.read(value) !== undefined;
   });
   const parameters = (areLocal: boolean): SettingMap =>
@@ -79,6 +80,10 @@ export async function fromRunning(address: string, dsn: string | undefined, cloc
       parameters: parameters(true),
       pg_hba: await linesOf(valueOf('hba_file'), join(configDir, 'pg_hba.conf')),
       pg_ident: await linesOf(valueOf('ident_file'), join(configDir, 'pg_ident.conf')),
+      // Unlike the other two, this file need not exist.
+      pg_hosts: (await exists(valueOf('hosts_file')))
+        ? await linesOf(valueOf('hosts_file'), join(configDir, 'pg_hosts.conf'))
+        : undefined,
     },
   };
 }

@@ -126,7 +126,7 @@ function afterMove(map: SettingMap, layers: Layers, move: ConfigMove | undefined
   const moved = (layer: SettingMap): SettingMap =>
     Object.fromEntries(
       Object.entries(layer).map(([key, value]) => {
-        const isPath = typeof value === 'string' && /^(custom_conf|hba_file|ident_file)$/i.test(key);
+        const isPath = typeof value === 'string' && /^(custom_conf|hba_file|ident_file|hosts_file)$/i.test(key);
         return [key, isPath ? movedPath(move, value) : isRecord(value) ? moved(value) : value];
       }),
     );

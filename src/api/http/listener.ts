@@ -10,12 +10,10 @@ import type { Log } from '../../ports/log.ts';
 import { type ApiSettings, tlsMaterial } from '../api-settings.ts';
 import { Connections, KEPT_OPEN_MS } from './connections.ts';
 
-/** Timeout for receiving a request, and for sending its response. */
+/** Timeout for sending a response, and the default of those for the handshake and the request. */
 export const TRANSFER_MS = 10_000;
 const TCP_KEEPALIVE_MS = 3_000;
 const LIMITS = {
-  headersTimeout: TRANSFER_MS,
-  requestTimeout: TRANSFER_MS,
   keepAliveTimeout: KEPT_OPEN_MS,
   connectionsCheckingInterval: 1_000,
   // Load balancers omit the Host header.
@@ -76,12 +74,14 @@ export class Listener {
 
   async #bind(settings: ApiSettings, material: Bound['material']): Promise<void> {
     const verify = settings.tls?.verifyClient ?? 'none';
+    const requestTimeout = Math.ceil(settings.requestTimeoutMs ?? TRANSFER_MS);
+    const limits = { ...LIMITS, headersTimeout: requestTimeout, requestTimeout };
     const tls = {
-      handshakeTimeout: TRANSFER_MS,
+      handshakeTimeout: settings.handshakeTimeoutMs ?? TRANSFER_MS,
       requestCert: verify !== 'none',
       rejectUnauthorized: verify === 'required',
     };
-    const server = material === undefined ? createServer(LIMITS) : createTlsServer({ ...LIMITS, ...tls, ...material });
+    const server = material === undefined ? createServer(limits) : createTlsServer({ ...limits, ...tls, ...material });
     const serve: RequestListener = (request, response) => {
       if (!this.#connections.begin(response)) return;
       // A connection that was accepted under earlier settings is closed after this response.
@@ -104,8 +104,14 @@ export class Listener {
 }
 
 /** The settings that cannot change without a new socket. */
-function socketOf({ listen, tls, requestQueueSize }: ApiSettings): string {
-  return JSON.stringify([listen, tls && (tls.verifyClient ?? 'none'), requestQueueSize]);
+function socketOf({ listen, tls, requestQueueSize, handshakeTimeoutMs, requestTimeoutMs }: ApiSettings): string {
+  return JSON.stringify([
+    listen,
+    tls && (tls.verifyClient ?? 'none'),
+    requestQueueSize,
+    handshakeTimeoutMs,
+    requestTimeoutMs,
+  ]);
 }
 
 function listening(server: Server, { listen: { host, port }, requestQueueSize: backlog }: ApiSettings): Promise<void> {

@@ -5,6 +5,7 @@ import { unfinishedSwitch } from '../../core/model/cluster-switch.ts';
 import type { SqlStatus } from '../../core/model/local-postgres.ts';
 import { known } from '../../core/model/seen.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
+import { serversOf } from '../../core/topology/upstream.ts';
 
 export const getSwitchReport: Handler<'GET /kornak/cluster-switch'> = (_, { runtimeApi }) => {
   const snapshot = runtimeApi.snapshot();
@@ -36,7 +37,7 @@ export const getSource: Handler<'GET /kornak/source'> = async (_, { situation, r
   if (situation === undefined) return errorText(503, API_ERRORS.starting());
   const planned = { standby_cluster: unfinishedSwitch(situation.view)?.reverse };
   const source = situation.config.standbyCluster ?? decodeDynamicConfig(planned).config.standbyCluster;
-  const addresses = source?.host?.split(',').map((host) => ({ host, port: source.port })) ?? [];
+  const addresses = source?.host === undefined ? [] : serversOf({ ...source, host: source.host });
   const servers = addresses.map(async (address) => ({ ...address, ...(await runtimeApi.remoteState(address)) }));
   return json(200, await Promise.all(servers));
 };

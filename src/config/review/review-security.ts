@@ -1,7 +1,7 @@
 // Security settings that are valid but have no effect in combination with the others.
 import { type Report, warn } from '../report.ts';
 import { findingAt, valueAt } from '../sources/config-document.ts';
-import type { EtcdConfig } from '../sections/etcd.ts';
+import { type EtcdConfig, isPlainHttp, skippedCheck } from '../sections/etcd.ts';
 import type { LocalConfig } from '../local-config.ts';
 
 export function reviewSecurity({ restapi, ctl, etcd, postgresql }: LocalConfig, report: Report): void {
@@ -25,9 +25,30 @@ export function reviewSecurity({ restapi, ctl, etcd, postgresql }: LocalConfig, 
     });
 }
 
-export function reviewEtcdSecurity({ endpoints, srv, certFile, username }: EtcdConfig, report: Report): void {
-  if (srv === undefined && endpoints.every((endpoint) => endpoint.startsWith('http:')))
-    warnIfSet(report, 'etcd3', ['cacert', 'ca_cert', 'cert'], 'etcd is reached over plain HTTP; set protocol: https');
+const ACCEPTED = {
+  verify: "etcd's certificate is NOT verified, so anyone on the network path can pose as etcd",
+  verify_hostname:
+    "the name in etcd's certificate is NOT verified, so any holder of a certificate from its CA can pose as etcd",
+};
+
+export function reviewSkippedCheck(etcd: EtcdConfig, report: Report): void {
+  const key = skippedCheck(etcd);
+  if (key !== undefined) warn(report, 'unverifiedEtcd', { path: ['etcd3', key], reason: `SECURITY: ${ACCEPTED[key]}` });
+}
+
+function reviewPlainHttp(report: Report): void {
+  const why = 'etcd is reached over plain HTTP';
+  const checks = ['verify', 'verify_hostname', 'hostname_checks_common_name'];
+  warnIfSet(report, 'etcd3', ['cacert', 'ca_cert', 'cert', ...checks], `${why}; set protocol: https`);
+  for (const path of checks.map((key) => ['etcd3', key]))
+    if (valueAt(report.document, path) === false)
+      warn(report, 'ignoredSetting', { path, reason: `has no effect: ${why}` });
+}
+
+export function reviewEtcdSecurity(etcd: EtcdConfig, report: Report): void {
+  const { certFile, username } = etcd;
+  if (isPlainHttp(etcd)) reviewPlainHttp(report);
+  reviewSkippedCheck(etcd, report);
   if (certFile === undefined) warnIfSet(report, 'etcd3', ['key'], 'etcd3.cert is not set');
   if (username === undefined) {
     warnIfSet(report, 'etcd3', ['username'], 'with url or proxy, put the credentials in the URL');

@@ -1,3 +1,4 @@
+import type { CertificateCheck } from '../../core/model/certificate-check.ts';
 import { Redacted } from '../../core/model/redacted.ts';
 import { refuse } from '../report.ts';
 import { InvalidValue, kind, type Place, section, type ValuesOf } from '../settings/declaration.ts';
@@ -50,6 +51,28 @@ const SETTINGS = {
   }),
   certFile: text({ key: 'cert', env: 'ETCD3_CERT', description: 'Client certificate, in PEM format.' }),
   keyFile: text({ key: 'key', env: 'ETCD3_KEY', description: 'Private key, if it is not in cert.' }),
+  // An invalid value leaves the check as it is by default.
+  verifies: flag({
+    key: 'verify',
+    env: 'ETCD3_VERIFY',
+    default: true,
+    isLenient: true,
+    description: "Verify etcd's certificate. With false, anyone on the network path can pose as etcd.",
+  }),
+  verifiesHostname: flag({
+    key: 'verify_hostname',
+    env: 'ETCD3_VERIFY_HOSTNAME',
+    default: true,
+    isLenient: true,
+    description: "Verify that etcd's certificate names the host. With false, any certificate from the CA is accepted.",
+  }),
+  acceptsCommonName: flag({
+    key: 'hostname_checks_common_name',
+    env: 'ETCD3_HOSTNAME_CHECKS_COMMON_NAME',
+    default: true,
+    isLenient: true,
+    description: 'Match the host name against the common name of a certificate that has no alternative DNS names.',
+  }),
   srv: text({
     key: 'srv',
     aliases: ['discovery_srv', 'srv_domain'],
@@ -75,7 +98,19 @@ const SETTINGS = {
 
 type Values = ValuesOf<typeof SETTINGS>;
 
-export interface EtcdConfig extends Omit<Values, 'host' | 'hosts' | 'port' | 'url' | 'proxy' | 'protocol'> {
+type Replaced =
+  | 'host'
+  | 'hosts'
+  | 'port'
+  | 'url'
+  | 'proxy'
+  | 'protocol'
+  | 'verifies'
+  | 'verifiesHostname'
+  | 'acceptsCommonName';
+
+export interface EtcdConfig extends Omit<Values, Replaced> {
+  readonly check: CertificateCheck;
   /** Such as `http://10.0.0.1:2379`. Empty only if `srv` is set. */
   readonly endpoints: readonly string[];
 }
@@ -101,11 +136,31 @@ export const ETCD = section(SETTINGS, {
 
 /** Patroni's precedence: proxy or url, then hosts, then host. */
 function finish(values: Values, place: Place): EtcdConfig {
-  const { host: _host, hosts: _hosts, port: _port, protocol: _protocol, url, proxy, ...rest } = values;
+  const { host: _host, hosts: _hosts, port: _port, protocol: _protocol, url, proxy, ...others } = values;
+  const { verifies: _verifies, verifiesHostname: _hostname, acceptsCommonName: _commonName, ...plain } = others;
+  const rest = { ...plain, check: checkOf(values) };
   checkNamespace(place);
   if (proxy !== undefined) return { ...rest, ...fromUrl(proxy, 'proxy', place), isFixed: true };
   if (url !== undefined) return { ...rest, ...fromUrl(url, 'url', place) };
   return { ...rest, endpoints: endpointsFromHosts(values, place) };
+}
+
+function checkOf({ verifies, verifiesHostname, acceptsCommonName }: Values): CertificateCheck {
+  if (!verifies) return 'none';
+  if (!verifiesHostname) return 'authority';
+  return acceptsCommonName ? 'full' : 'alternative names';
+}
+
+/** Whether no connection to etcd can use TLS. */
+export function isPlainHttp({ srv, endpoints }: EtcdConfig): boolean {
+  return srv === undefined && endpoints.every((endpoint) => endpoint.startsWith('http:'));
+}
+
+/** The key that turns off a check of etcd's certificate, if any does. */
+export function skippedCheck(etcd: EtcdConfig): 'verify' | 'verify_hostname' | undefined {
+  if (isPlainHttp(etcd)) return undefined;
+  if (etcd.check === 'none') return 'verify';
+  return etcd.check === 'authority' ? 'verify_hostname' : undefined;
 }
 
 /** Patroni falls back to this key, but a cluster may have been created without it. A guess could split it across two prefixes. */

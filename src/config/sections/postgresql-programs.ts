@@ -3,7 +3,7 @@ import type { CallbackAction } from '../../core/model/callback.ts';
 import { isServerProgram } from '../../core/model/server-program.ts';
 import { decodeReplicaMethods } from '../decode/decode-methods.ts';
 import { refuse, warn } from '../report.ts';
-import { kind, type LocalSetting, type Place, section } from '../settings/declaration.ts';
+import { kind, type LocalSetting, type Place, section, unused } from '../settings/declaration.ts';
 import { command, text } from '../settings/kinds.ts';
 import { readOptionList } from '../values/option-list.ts';
 
@@ -13,13 +13,13 @@ function binName(key: string, ...otherVariables: readonly string[]): LocalSettin
 }
 
 const BIN_NAMES = {
-  pg_ctl: binName('pg_ctl'),
+  pg_ctl: { ...binName('pg_ctl'), description: 'File name of pg_ctl, which only a major upgrade runs.' },
   initdb: binName('initdb'),
   pg_controldata: binName('pg_controldata'),
   pg_basebackup: binName('pg_basebackup'),
   postgres: binName('postgres'),
   // Patroni's documentation gives the second name.
-  pg_isready: binName('pg_isready', 'POSTGRESQL_BIN_IS_READY'),
+  pg_isready: { ...binName('pg_isready', 'POSTGRESQL_BIN_IS_READY'), ...unused('the agent checks PostgreSQL itself') },
   pg_rewind: binName('pg_rewind'),
 };
 

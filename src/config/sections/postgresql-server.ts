@@ -4,7 +4,15 @@ import { isParameterName, parameterText } from '../../core/settings/parameter-te
 import { isRecoveryParameter } from '../../core/settings/recovery-parameters.ts';
 import type { RoleSettings, SettingsRole } from '../../core/settings/role-settings.ts';
 import { tolerate, warn } from '../report.ts';
-import { type Declared, InvalidValue, kind, overrideOf, type Place, type ValuesOf } from '../settings/declaration.ts';
+import {
+  type Declared,
+  InvalidValue,
+  kind,
+  type LocalSetting,
+  overrideOf,
+  type Place,
+  type ValuesOf,
+} from '../settings/declaration.ts';
 import { lines, parseMap, text } from '../settings/kinds.ts';
 
 /** PostgreSQL has about 400. The limit bounds the time that checking them takes. */
@@ -33,6 +41,14 @@ const parameters = kind({ types: ['map'] }, (written, { path, report }) => {
   return map;
 });
 
+/** The agent keeps the file as it is if the lines are invalid. */
+function hostsLines(info: Declared): LocalSetting<readonly string[] | undefined> {
+  return kind({ types: ['lines'] }, (value) => {
+    if (Array.isArray(value) && value.every((line): line is string => typeof line === 'string')) return value;
+    throw new InvalidValue('must be a list of lines; put a line in quotes if it starts with * or #');
+  })({ ...info, isLenient: true });
+}
+
 function forRole(key: string, role: SettingsRole): Declared {
   const verb = key === 'parameters' ? 'Overrides' : 'Replaces';
   const description = `${verb} ${key} while this member is a ${role.replace('_', ' ')}.`;
@@ -44,6 +60,12 @@ export const SERVER_SETTINGS = {
   parameters: parameters({ ...overrideOf(DYNAMIC_SETTINGS.parameters), default: {}, isTried: true }),
   pgHba: lines({ ...overrideOf(DYNAMIC_SETTINGS.pgHba), isTried: true }),
   pgIdent: lines({ ...overrideOf(DYNAMIC_SETTINGS.pgIdent), isTried: true }),
+  pgHosts: hostsLines({
+    key: 'pg_hosts',
+    isTried: true,
+    description:
+      'From PostgreSQL 19, the complete contents of pg_hosts.conf, as a list of lines. They need the parameters ssl and ssl_sni. If unset, the file is left alone.',
+  }),
   customConf: text({
     key: 'custom_conf',
     isTried: true,
@@ -67,17 +89,21 @@ export const SERVER_SETTINGS = {
   pg_ident_primary: lines(forRole('pg_ident', 'primary')),
   pg_ident_replica: lines(forRole('pg_ident', 'replica')),
   pg_ident_standby_leader: lines(forRole('pg_ident', 'standby_leader')),
+  pg_hosts_primary: hostsLines(forRole('pg_hosts', 'primary')),
+  pg_hosts_replica: hostsLines(forRole('pg_hosts', 'replica')),
+  pg_hosts_standby_leader: hostsLines(forRole('pg_hosts', 'standby_leader')),
 };
 
 type Values = ValuesOf<typeof SERVER_SETTINGS>;
 
-export type RoleField = `${'parameters' | 'pg_hba' | 'pg_ident'}_${SettingsRole}`;
+export type RoleField = `${'parameters' | 'pg_hba' | 'pg_ident' | 'pg_hosts'}_${SettingsRole}`;
 
 export function settingsByRole(values: Pick<Values, RoleField>): Readonly<Record<SettingsRole, RoleSettings>> {
   const of = (role: SettingsRole): RoleSettings => ({
     parameters: values[`parameters_${role}`] ?? {},
     pgHba: values[`pg_hba_${role}`],
     pgIdent: values[`pg_ident_${role}`],
+    pgHosts: values[`pg_hosts_${role}`],
   });
   return { primary: of('primary'), replica: of('replica'), standby_leader: of('standby_leader') };
 }

@@ -14,6 +14,7 @@ import {
   overrideOf,
   type Place,
   section,
+  unused,
   type ValuesOf,
 } from '../settings/declaration.ts';
 import { absolutePath, duration, flag, hostPort, parseAnyText, parseText, text } from '../settings/kinds.ts';
@@ -66,7 +67,7 @@ const SETTINGS = {
     env: 'POSTGRESQL_CONFIG_DIR',
     effect: 'agent restart',
     fromEtcd: 'never',
-    description: 'Directory of postgresql.conf, pg_hba.conf and pg_ident.conf. The default is data_dir.',
+    description: 'Directory of postgresql.conf, pg_hba.conf, pg_ident.conf and pg_hosts.conf. The default is data_dir.',
   }),
   configBaseName: text({
     key: 'config_base_name',
@@ -136,7 +137,7 @@ export const POSTGRESQL = section(SETTINGS, {
     socketForReplication: {
       key: 'use_unix_socket_repl',
       types: ['boolean'],
-      description: 'Accepted and ignored: the agent makes no replication connection to the local PostgreSQL.',
+      ...unused('the agent makes no replication connection to the local PostgreSQL'),
     },
   },
   finish,

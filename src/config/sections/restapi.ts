@@ -1,8 +1,9 @@
 import { isIP } from 'node:net';
 import { settledConnectAddress } from '../decode/connect-address.ts';
 import { refuse, warn } from '../report.ts';
-import { below, kind, type LocalInfo, type Place, section, type ValuesOf } from '../settings/declaration.ts';
+import { below, kind, type LocalInfo, type Place, section, unused, type ValuesOf } from '../settings/declaration.ts';
 import {
+  duration,
   fileOf,
   flag,
   hostPort,
@@ -21,6 +22,8 @@ import { type BasicAuthentication, basicAuthentication } from './basic-authentic
 const NO_PORT = 0;
 
 const headers = kind({ types: ['map'] }, parseHeaders);
+
+const TIMEOUT = { default: 10, min: 1, max: 3600, isLenient: true } as const;
 
 const SETTINGS = {
   listen: hostPort()({
@@ -105,6 +108,18 @@ const SETTINGS = {
     isLenient: true,
     description: 'Maximum number of connections waiting to be accepted.',
   }),
+  handshakeTimeoutMs: duration({
+    ...TIMEOUT,
+    key: 'handshake_timeout',
+    env: 'RESTAPI_HANDSHAKE_TIMEOUT',
+    description: 'Time that a client may take for the TLS handshake.',
+  }),
+  requestTimeoutMs: duration({
+    ...TIMEOUT,
+    key: 'request_timeout',
+    env: 'RESTAPI_REQUEST_TIMEOUT',
+    description: 'Time that a client may take to send a request.',
+  }),
   serverTokens: oneOf(
     'original',
     'minimal',
@@ -143,7 +158,7 @@ export function reliesOnDerivedLogin({ authentication, tls, allowlist }: Restapi
 
 /** Patroni's thread settings, which have no meaning here. */
 export function threadSetting(key: string, env: string, types: LocalInfo['types']): LocalInfo {
-  return { key, env, types, description: 'Accepted and ignored: Kornak has no thread pool.' };
+  return { key, env, types, ...unused('Kornak has no thread pool') };
 }
 
 export const RESTAPI = section(SETTINGS, {

@@ -16,6 +16,8 @@ export interface LocalInfo extends SettingInfo {
   readonly isRequired?: true;
   /** As in Patroni, an invalid value does not stop the agent, and the default is used. Never for a security setting. */
   readonly isLenient?: true;
+  /** A setting of Patroni that has no meaning here. A warning gives this reason if it is set. */
+  readonly unusedBecause?: string;
   /** Shown as the hint when the value is missing or invalid. */
   readonly example?: string;
   /** For keys of `postgresql` and of features. never: /config cannot set it. unprivileged: it cannot if the agent runs as root. */
@@ -128,6 +130,9 @@ export function section<Table extends LocalSettings, Value>(
       const key = names.find((name) => !isUnset(map[name], setting)) ?? setting.key;
       return [field, setting.decode(map[key], below(place, key))] as const;
     });
+    for (const { key, unusedBecause } of [...Object.values(table), ...Object.values(ignored ?? {})])
+      if (unusedBecause !== undefined && map[key])
+        warn(place.report, 'ignoredSetting', { path: [...place.path, key], reason: `has no effect: ${unusedBecause}` });
     const isValid = place.report.findings.slice(before).every(({ severity }) => severity !== 'error');
     return isValid ? finish(Object.fromEntries(values) as ValuesOf<Table>, place) : undefined;
   });
@@ -137,6 +142,11 @@ export function section<Table extends LocalSettings, Value>(
 /** A section whose values are used as they are. */
 export function plainSection<Table extends LocalSettings>(table: Table): Kind<ValuesOf<Table>> {
   return section(table, { finish: (values) => values });
+}
+
+/** Declares a setting of Patroni that has no meaning here. */
+export function unused(because: string): Pick<LocalInfo, 'description' | 'unusedBecause'> {
+  return { description: `Ignored with a warning: ${because}.`, unusedBecause: because };
 }
 
 /** Declares a member's override of a dynamic setting. It has no default: if it is unset, /config decides. */

@@ -80,7 +80,10 @@ function whyNotPair({ source, target }: Pair): Obstacle | undefined {
 function whyNotStreaming({ source, target }: Pair): Obstacle | undefined {
   if (leaderReport(source)?.isPrimary !== true) return [`${source.label} has no primary`, EXPLAIN];
   const leader = target.view.leader?.name ?? '';
-  const names = new Set([leader, `${target.name}/${leader}`].map((name) => name.slice(0, NAME_LENGTH_MAX)));
+  const configured = settingsOf(target).standbyCluster?.applicationName;
+  // The leader's own file may choose between the last two.
+  const possible = [configured ?? [], leader, `${target.name}/${leader}`].flat();
+  const names = new Set(possible.map((name) => name.slice(0, NAME_LENGTH_MAX)));
   const isConnected = [...source.reports.values()].some(({ senders }) => senders.some((name) => names.has(name)));
   if (isConnected && leaderReport(target)?.isStreaming === true) return undefined;
   return [`its leader ${leader} does not stream from a member of ${source.label}`, `check its standby_cluster.host`];
@@ -127,7 +130,7 @@ export function serverAddresses(view: ClusterView): readonly { readonly host: st
   return [leaderMember(view), ...others].flatMap((member) => upstreamOf(member?.data.connUrl) ?? []);
 }
 
-/** `host` and `port` for following a cluster. The section has only one port, so members on another port than the leader's are left out. */
+/** `host` and `port` for following a cluster. Members on another port than the leader's are left out, because `--host` may replace the hosts. */
 export function addressOf(view: ClusterView): JsonRecord {
   const all = serverAddresses(view);
   const port = all[0]?.port;

@@ -23,6 +23,9 @@ export interface Awaited {
   readonly isAwaited?: true;
 }
 
+/** default: a value of the user's takes precedence. override: it does not. */
+export type StandbySlotsMode = 'default' | 'override';
+
 /** The settings that apply in addition to the local configuration. All of them are written before a start. */
 export interface ServerSettings {
   /** Dynamic configuration's `postgresql.parameters`. */
@@ -35,8 +38,8 @@ export interface ServerSettings {
   readonly managesSync: boolean;
   /** Turns `hot_standby_feedback` on, regardless of the user's setting. */
   readonly hotStandbyFeedback?: boolean;
-  /** Makes the slots of `syncNames` the default of `synchronized_standby_slots`, from PostgreSQL 17. */
-  readonly managesStandbySlots?: boolean;
+  /** From PostgreSQL 17, sets `synchronized_standby_slots` to the slots of `syncNames`. */
+  readonly standbySlots?: StandbySlotsMode;
   /** Makes `off` the default of `restart_after_crash`, so that the agent can check the WAL before crash recovery. */
   readonly exitsAfterCrash?: boolean;
   /** Recovery settings for a standby. They take precedence over those in the local file. */
@@ -92,6 +95,8 @@ export type Job =
       readonly settings: ServerSettings;
       /** Keeps the upstream in the configuration files, if there is one. A standby whose WAL receiver was stopped for a vote has none. */
       readonly keepUpstream?: true;
+      /** `standby_cluster.application_name`, by which `keepUpstream` recognizes the remote cluster as this member's upstream. */
+      readonly remoteName?: string;
       /** Starts with at least twice the primary's `max_locks_per_transaction`. */
       readonly needsLockRoom?: true;
     })

@@ -139,8 +139,12 @@ export interface PrimaryStatus {
 }
 
 export interface Upstream {
+  /** As in libpq, it may list several hosts, separated by commas. */
   readonly host: string;
+  /** That of the first host. */
   readonly port: number;
+  /** Set if each host has its own port. */
+  readonly ports?: readonly number[];
 }
 
 export interface StandbyStatus {

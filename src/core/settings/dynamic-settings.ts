@@ -1,7 +1,7 @@
 // Every setting of the dynamic configuration (/config in etcd, and bootstrap.dcs). All of them take effect when they change.
 // To add one, add an entry here and run `npm run generate`. The entry's name becomes a field of DynamicConfig.
 import { isRecord } from '../basics/json-record.ts';
-import { CROSS_SITE_POLICIES, type CrossSitePolicy } from './cross-site-policy.ts';
+import { CROSS_SITE } from './cross-site-policy.ts';
 import { booleanFromWord } from './boolean-word.ts';
 import type { Settings } from './declaration.ts';
 import { duration, flag, integer, lines, optionalDuration, optionalFlag, seconds } from './dynamic-kinds.ts';
@@ -75,14 +75,7 @@ export const DYNAMIC_SETTINGS = {
     description: 'Block commits when no synchronous standby is available, instead of continuing without one.',
   }),
   synchronousNodeCount: { ...NODE_COUNT, read: readNodeCount },
-  synchronousCrossSite: {
-    key: 'synchronous_cross_site',
-    types: ['text'],
-    choices: CROSS_SITE_POLICIES,
-    default: 'any',
-    description: "The sites that synchronous standbys are chosen from, relative to the primary's site.",
-    read: readCrossSitePolicy,
-  },
+  synchronousCrossSite: CROSS_SITE,
   failsafeMode: flag({
     key: 'failsafe_mode',
     default: false,
@@ -220,7 +213,7 @@ export const DYNAMIC_SETTINGS = {
     choices: ['scoped', 'member'],
     default: 'scoped',
     description:
-      "A standby leader's application_name on the source cluster: SCOPE/NAME (scoped) or, as in Patroni, NAME (member). Use member only if no member of the source cluster has the same name.",
+      "A standby leader's application_name on the source cluster: SCOPE/NAME (scoped) or, as in Patroni, NAME (member). Use member only if no member of the source cluster has the same name. standby_cluster.application_name takes precedence.",
     read: readStandbyApplicationName,
   },
 } satisfies Settings;
@@ -240,14 +233,6 @@ function readNodeCount(reader: SettingReader, key: string): number {
     return 1;
   }
   return NODE_COUNT.read(reader, key, undefined);
-}
-
-function readCrossSitePolicy(reader: SettingReader, key: string): CrossSitePolicy {
-  const value = valueOf(reader, key) ?? 'any';
-  const policy = CROSS_SITE_POLICIES.find((each) => typeof value === 'string' && each === value.toLowerCase());
-  // Falling back to the default would let a typo move the synchronous standby into the primary's site.
-  if (policy === undefined) note(reader, key, `must be one of ${CROSS_SITE_POLICIES.join(', ')}`, 'rejects');
-  return policy ?? 'any';
 }
 
 function readPreferredSite(reader: SettingReader, key: string): string | undefined {

@@ -1,4 +1,5 @@
 // Masks the secrets in a configuration, and restores them when an edited copy is written back.
+import { withHostsFields } from './hosts-line.ts';
 import { HIDDEN, isStorageKey, masked } from './mask.ts';
 import { isRecord } from '../basics/json-record.ts';
 import type { SettingMap } from './read-settings.ts';
@@ -15,6 +16,7 @@ const AFTER_KEY = /((?:[_-]key=|--[\w-]{1,64}[_-]key\s{1,8}))(?:'[^']*'|"[^"]*"|
 /** Matches `-u name:x`, `-sSu 'name:x y'` and `--user=name:x`. */
 const CURL_LOGIN =
   /(\s(?:-[a-z]{0,8}u|--(?:proxy-)?user)[\s=]{0,8}(['"]{0,2})[^\s:'"]{0,256}:)(?:(?<=['"][^\s:'"]{0,256}:)[^]*?(?=\2|$)|(?:'[^']*'|"[^"]*"|[^\s'"])+)/gi;
+const HOSTS_KEY = /(^|\.)pg_hosts(_\w+)?$/;
 const DEPTH_MAX = 32;
 
 type Change = (value: string | number, path: readonly string[]) => unknown;
@@ -76,7 +78,12 @@ function shownToAnyone(value: string | number, path: readonly string[]): string 
 
 function shown(value: string | number, path: readonly string[]): string | number {
   if (SECRET_KEY.test(path.at(-1) ?? '') || isStorageKey(path) || ALERT_SECRET.test(path.join('.'))) return HIDDEN;
-  return typeof value === 'string' ? masked(value) : value;
+  if (typeof value !== 'string') return value;
+  return masked(HOSTS_KEY.test(path.at(-1) ?? '') ? withoutPassphraseCommand(value) : value);
+}
+
+function withoutPassphraseCommand(line: string): string {
+  return withHostsFields(line, (text, field) => (field === 'passphrase command' && text !== '""' ? HIDDEN : text));
 }
 
 function changedMap(map: SettingMap, path: readonly string[], change: Change, depth = 0): SettingMap {

@@ -10,4 +10,5 @@ export interface RoleSettings {
   /** Replaces the general lines, unless undefined. */
   readonly pgHba: readonly string[] | undefined;
   readonly pgIdent: readonly string[] | undefined;
+  readonly pgHosts?: readonly string[] | undefined;
 }

@@ -12,6 +12,7 @@ import { integerFromText } from './quantity.ts';
 import { isRecoveryParameter } from './recovery-parameters.ts';
 import type { SettingMap } from './read-settings.ts';
 import { type SettingProblem, settingProblemToText } from './setting-problem.ts';
+import { overridesStandbySlots } from './slot-settings.ts';
 
 /** Where a value comes from: `postgresql.listen` and `scope`, our own default, `/config`, or the local file. */
 export type ParameterSource = 'fixed' | 'default' | 'dynamic' | 'local';
@@ -39,6 +40,9 @@ export interface DynamicParameters {
   readonly parameters: SettingMap;
   /** Unless undefined or off, the agent manages `synchronous_standby_names` and ignores the user's value. */
   readonly synchronousMode?: SynchronousMode;
+  /** These decide whether it also ignores the user's `synchronized_standby_slots`. */
+  readonly managesStandbySlots?: boolean;
+  readonly useSlots?: boolean;
 }
 
 export interface FixedParameters {
@@ -47,7 +51,7 @@ export interface FixedParameters {
   readonly clusterName: string;
   /** 15 for PostgreSQL 15; 0 where it is not known. */
   readonly majorVersion: number;
-  /** The base of a relative `hba_file` or `ident_file`. */
+  /** The base of a relative `hba_file`, `ident_file` or `hosts_file`. */
   readonly configDir?: string;
 }
 
@@ -77,6 +81,7 @@ export function serverParameters(
     setFree(free, { name, value, from: 'local' }, problems);
   }
   if ((dynamic.synchronousMode ?? 'off') !== 'off') free.delete('synchronous_standby_names');
+  if (overridesStandbySlots(dynamic)) free.delete('synchronized_standby_slots');
   const recovery = new Map([...free].filter(([key]) => isRecoveryParameter(key)).map(([key, { text }]) => [key, text]));
   const others = [...free].filter(([key]) => !isRecoveryParameter(key)).map(([, found]) => withPath(found, fixed));
   const ordered = [
@@ -171,7 +176,7 @@ function segmentsFromSize(size: string): number {
 }
 
 function withPath(parameter: ServerParameter, { configDir }: FixedParameters): ServerParameter {
-  const isFile = ['hba_file', 'ident_file'].includes(parameter.name.toLowerCase());
+  const isFile = ['hba_file', 'ident_file', 'hosts_file'].includes(parameter.name.toLowerCase());
   if (!isFile || configDir === undefined || parameter.text.startsWith('/')) return parameter;
   return { ...parameter, text: `${configDir}/${parameter.text}` };
 }

@@ -43,6 +43,12 @@ export const SLOT_SETTINGS = {
     description: 'Replication slots that are never dropped, matched by name, type, database and plugin.',
     read: readIgnoreSlots,
   },
+  managesStandbySlots: flag({
+    key: 'manage_synchronized_standby_slots',
+    default: false,
+    description:
+      'From PostgreSQL 17, set synchronized_standby_slots to the slots of the synchronous standbys, in place of any other value. It needs synchronous_mode and postgresql.use_slots.',
+  }),
   carryLogicalSlots: flag({
     key: 'kornak.carry_logical_slots',
     default: false,
@@ -59,6 +65,17 @@ export const SLOT_SETTINGS = {
 } satisfies Settings;
 
 export type SlotSettings = ValuesOf<typeof SLOT_SETTINGS>;
+
+/** Whether `manage_synchronized_standby_slots` is in effect. */
+export function overridesStandbySlots(config: {
+  readonly managesStandbySlots?: boolean;
+  readonly useSlots?: boolean;
+  readonly synchronousMode?: string;
+}): boolean {
+  return (
+    config.managesStandbySlots === true && config.useSlots !== false && (config.synchronousMode ?? 'off') !== 'off'
+  );
+}
 
 function readPermanentSlots(reader: SettingReader, name: string): PermanentSlots {
   for (const key of [...SLOTS_ALIASES, name]) {

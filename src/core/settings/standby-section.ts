@@ -21,13 +21,20 @@ const SETTINGS = {
     description: 'Host of the remote cluster. With several comma-separated hosts, the writable one is followed.',
     read: hostOf,
   },
-  port: {
+  ports: {
     key: 'port',
-    types: ['integer'],
+    types: ['integer', 'text'],
     min: 1,
     max: PORT_MAX,
-    description: `Port of the remote cluster, ${DEFAULT_PORT} if unset.`,
-    read: portOf,
+    description: `Port of the remote cluster, ${DEFAULT_PORT} if unset. A comma-separated list has one port for each host.`,
+    read: portsOf,
+  },
+  applicationName: {
+    key: 'application_name',
+    types: ['text'],
+    description:
+      "The standby leader's application_name on the remote cluster. If unset, kornak.standby_application_name decides.",
+    read: applicationNameOf,
   },
   primarySlotName: {
     key: 'primary_slot_name',
@@ -61,8 +68,11 @@ const SETTINGS = {
   },
 } satisfies Settings;
 
-export interface StandbySettings extends ValuesOf<typeof SETTINGS> {
+export interface StandbySettings extends Omit<ValuesOf<typeof SETTINGS>, 'ports'> {
+  /** That of the first host. */
   readonly port: number;
+  /** Set if each host has its own port. */
+  readonly ports?: readonly number[];
 }
 
 /** undefined: this is not a standby cluster. An invalid value rejects the whole document. */
@@ -78,7 +88,7 @@ function readStandbySection(reader: SettingReader, key: string): StandbySettings
   const value = valueOf(reader, key);
   const isNone = value === undefined || value === null || value === false;
   if (isNone || (isRecord(value) && Object.keys(value).length === 0)) return undefined;
-  if (isStandbyCluster(reader.map)) return withDefaults(readSettings(SETTINGS, readerBelow(reader, key)));
+  if (isStandbyCluster(reader.map)) return readSource(readerBelow(reader, key));
   // Patroni ignores what is left of the section after a promotion. But a misspelled host must not promote the cluster.
   const known = Object.values(SETTINGS).map((setting) => setting.key);
   const isLeftOver = isRecord(value) && Object.keys(value).every((name) => known.includes(name));
@@ -86,9 +96,22 @@ function readStandbySection(reader: SettingReader, key: string): StandbySettings
   return undefined;
 }
 
-function withDefaults(given: ValuesOf<typeof SETTINGS>): StandbySettings {
-  const streams = given.restoreCommand === undefined || given.port !== undefined;
-  return { ...given, host: given.host ?? (streams ? 'localhost' : undefined), port: given.port ?? DEFAULT_PORT };
+function readSource(reader: SettingReader): StandbySettings {
+  const { ports = [], ...given } = readSettings(SETTINGS, reader);
+  const streams = given.restoreCommand === undefined || ports.length > 0;
+  const host = given.host ?? (streams ? 'localhost' : undefined);
+  if (ports.length > 1 && ports.length !== host?.split(',').length)
+    refuse(reader, 'port', 'must be one port, or one port for each host');
+  return { ...given, host, port: ports[0] ?? DEFAULT_PORT, ...(ports.length > 1 && { ports }) };
+}
+
+/** The source can be followed under another name, so an invalid one does not reject the document. */
+function applicationNameOf(reader: SettingReader, key: string): string | undefined {
+  const value = valueOf(reader, key);
+  if (isNothing(value)) return undefined;
+  if (typeof value === 'number' || isOneLine(value)) return String(value);
+  note(reader, key, 'must be one line of text; ignored');
+  return undefined;
 }
 
 function slotOf(reader: SettingReader, key: string): string | undefined {
@@ -114,12 +137,12 @@ function hostOf(reader: SettingReader, key: string): string | undefined {
   return hosts.join(',');
 }
 
-function portOf(reader: SettingReader, key: string): number | undefined {
+function portsOf(reader: SettingReader, key: string): readonly number[] | undefined {
   const value = valueOf(reader, key);
   if (isNothing(value)) return undefined;
-  const port = integerFromText(value);
-  if (port !== undefined && port >= 1 && port <= PORT_MAX) return port;
-  return refuse(reader, key, `must be a port between 1 and ${PORT_MAX}`);
+  const ports = (typeof value === 'string' ? value.split(',') : [value]).map((port) => integerFromText(port) ?? 0);
+  if (ports.every((port) => port >= 1 && port <= PORT_MAX)) return ports;
+  return refuse(reader, key, `must be a port between 1 and ${PORT_MAX}, or a comma-separated list of them`);
 }
 
 function commandAt(reader: SettingReader, key: string): string | undefined {
@@ -128,11 +151,14 @@ function commandAt(reader: SettingReader, key: string): string | undefined {
   return (typeof value === 'string' ? parameterText(value) : undefined) ?? refuse(reader, key, 'must be text');
 }
 
-/** One line of text. */
+function isOneLine(value: unknown): value is string {
+  return typeof value === 'string' && !/\p{C}/u.test(value);
+}
+
 function lineAt(reader: SettingReader, key: string): string | undefined {
   const value = valueOf(reader, key);
   if (isNothing(value)) return undefined;
-  return typeof value === 'string' && !/\p{C}/u.test(value) ? value : refuse(reader, key, 'must be one line of text');
+  return isOneLine(value) ? value : refuse(reader, key, 'must be one line of text');
 }
 
 function delayOf(reader: SettingReader, key: string): string | undefined {

@@ -26,5 +26,19 @@ function parse(connUrl: string): Upstream | undefined {
 }
 
 export function sameUpstream(a: Upstream | undefined, b: Upstream | undefined): boolean {
-  return a?.host === b?.host && a?.port === b?.port;
+  return a?.host === b?.host && a?.port === b?.port && a?.ports?.join() === b?.ports?.join();
+}
+
+/** One address for each listed host. */
+export function serversOf({ host: hosts, port, ports }: Upstream): readonly Upstream[] {
+  return hosts.split(',').map((host, at) => ({ host, port: ports?.[at] ?? port }));
+}
+
+/** The value of libpq's keyword `port`. */
+export function portText({ port, ports }: Upstream): string {
+  return ports?.join() ?? String(port);
+}
+
+export function upstreamText(upstream: Upstream): string {
+  return `${upstream.host}:${portText(upstream)}`;
 }

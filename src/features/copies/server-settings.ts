@@ -15,7 +15,7 @@ import {
   runAsPostgres,
   readAsPostgres,
 } from './instance.ts';
-import { withoutUnknownDefault } from '../../postgres/access/conf/standby-slots.ts';
+import { withoutNewerParameters } from '../../postgres/access/conf/newer-parameters.ts';
 
 export type Parameters = Readonly<Record<string, string>>;
 
@@ -127,7 +127,7 @@ export async function refusedSettings(local: Instance): Promise<string | undefin
   const file = confPathOf({ ...member.config().postgresql, dataDir });
   if (!(await exists(file)) || !(await exists(dataDir))) return undefined;
   const text = (await readAsPostgres(local, file)) ?? '';
-  const adapted = withoutUnknownDefault(text, local.binaries.majorVersion);
+  const adapted = withoutNewerParameters(text, local.binaries.majorVersion);
   if (adapted === text) return refusalOf(local, file);
   // Includes are relative to the file.
   const trial = `${file}.${randomUUID()}`;

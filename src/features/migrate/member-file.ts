@@ -4,6 +4,8 @@ import { isMap, isNode, isScalar, Lexer, parseDocument } from 'yaml';
 import { CONSUL_SETTINGS } from '../../config/features/consul.ts';
 import { type Finding, formatFinding } from '../../config/finding.ts';
 import { decodeFiles } from '../../config/load.ts';
+import type { Report } from '../../config/report.ts';
+import { ETCD } from '../../config/sections/etcd.ts';
 import { OTHER_STORES } from '../../config/review/review-stores.ts';
 import type { ConfigDocument } from '../../config/sources/config-document.ts';
 import { hostPortText, splitHostPort } from '../../config/values/address.ts';
@@ -13,12 +15,15 @@ import { normalizedText, readYaml } from '../../config/yaml/yaml-file.ts';
 import { yamlFlow, yamlLines } from '../../config/yaml/yaml-text.ts';
 import { textField } from '../../core/layout/fields.ts';
 import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
+import { namesText } from '../../core/basics/first-few.ts';
+import { maskedKey } from '../../core/settings/mask.ts';
 import { MIGRATE_ERRORS } from '../../errors/features/migrate.ts';
 import { Refusal } from '../../system/refusal.ts';
 
 const ETCD_PORT = 2379;
 const CONSUL_PORT = 8500;
 const STORES = [...Object.keys(OTHER_STORES), 'etcd3'].toSorted();
+const ADDRESS = /^(hosts?|port|scheme|url|proxy|srv|srv_suffix)$/;
 const ETCD_ACCESS = [
   'protocol',
   'username',
@@ -28,6 +33,9 @@ const ETCD_ACCESS = [
   'ca_cert',
   'cert',
   'key',
+  'verify',
+  'verify_hostname',
+  'hostname_checks_common_name',
   'use_proxies',
 ];
 
@@ -43,6 +51,23 @@ export function oldStoreOf(map: JsonRecord): string {
 /** `hosts` is the value of --etcd3. Without it, the addresses come from the `etcd3` or `etcd` section. */
 export function convertSettings(map: JsonRecord, hosts: string | undefined): JsonRecord {
   return { ...filterKeys(map, (key) => !STORES.includes(key)), ...newSections(map, hosts) };
+}
+
+/** One line for each store's section that has keys, other than its address, which `converted` lacks. */
+export function droppedSettings(map: JsonRecord, converted: JsonRecord): readonly string[] {
+  const etcd = sectionOf(converted, 'etcd3');
+  const successors: Readonly<Record<string, JsonRecord>> = {
+    etcd,
+    etcd3: etcd,
+    consul: sectionOf(sectionOf(converted, 'kornak'), 'consul'),
+  };
+  return STORES.flatMap((store) => {
+    const keys = Object.keys(sectionOf(map, store)).filter(
+      (key) => !ADDRESS.test(key) && !(key in (successors[store] ?? {})),
+    );
+    const names = namesText(keys.map((key) => `${store}.${maskedKey(key)}`));
+    return keys.length === 0 ? [] : [`these settings apply only to the old store, and are left out: ${names}`];
+  });
 }
 
 /** What Kornak says about converted settings. Throws Refusal for an error. A missing key may be in the service's environment. */
@@ -90,19 +115,33 @@ function newSections(map: JsonRecord, hosts: string | undefined): JsonRecord {
   const consul = sectionOf(map, 'consul');
   const registers = (consul['register_service'] ?? false) !== false;
   return {
-    etcd3: etcdSection({ ...sectionOf(map, 'etcd'), ...sectionOf(map, 'etcd3') }, hosts),
+    etcd3: etcdSection({ ...forNewEtcd(sectionOf(map, 'etcd'), hosts), ...sectionOf(map, 'etcd3') }, hosts),
     ...(registers && { kornak: { ...sectionOf(map, 'kornak'), consul: consulSection(consul) } }),
   };
+}
+
+/** A section that skips a check of its own etcd's certificate has not asked for that with another etcd. */
+function forNewEtcd(old: JsonRecord, list: string | undefined): JsonRecord {
+  if (list === undefined) return old;
+  const report: Report = { document: { map: { etcd: old }, places: new Map() }, findings: [] };
+  const access = ETCD.decode({ ...old, namespace: null }, { path: ['etcd'], report });
+  const endpoints = report.findings.some(({ severity }) => severity === 'error') ? [] : access.endpoints;
+  const isSame = endpointsIn(list).some(({ host }) => endpoints.some((url) => url.endsWith(`//${host}`)));
+  return isSame ? old : filterKeys(old, (key) => key !== 'verify' && key !== 'verify_hostname');
+}
+
+function endpointsIn(list: string): readonly ReturnType<typeof parseEndpoint>[] {
+  return list
+    .split(/[\s,]+/)
+    .filter((entry) => entry !== '')
+    .map(parseEndpoint);
 }
 
 function etcdSection(old: JsonRecord, list: string | undefined): JsonRecord {
   if (list === undefined && Object.keys(old).length === 0)
     throw new Refusal(MIGRATE_ERRORS.noEtcd({ fault: 'missing' }));
   if (list === undefined) return old;
-  const entries = list
-    .split(/[\s,]+/)
-    .filter((entry) => entry !== '')
-    .map(parseEndpoint);
+  const entries = endpointsIn(list);
   const protocols = new Set(entries.flatMap(({ protocol }) => protocol ?? []));
   if (entries.length === 0 || protocols.size > 1) throw new Refusal(MIGRATE_ERRORS.noEtcd({ fault: 'invalid' }));
   const [protocol = /^https/.exec(textField(old, 'proxy') ?? textField(old, 'url') ?? '')?.[0]] = protocols;

@@ -1,10 +1,21 @@
+import { NAMED_MAX } from '../../core/basics/first-few.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import type { Seen } from '../../core/model/seen.ts';
+import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
+import type { SettingMap } from '../../core/settings/read-settings.ts';
+import { settingProblemToText } from '../../core/settings/setting-problem.ts';
 import { ETCD_ERRORS } from '../../errors/etcd.ts';
 import type { Problem } from '../../errors/problem.ts';
 
 /** Returns warnings about a dynamic configuration that is in use. */
 export type ReviewConfig = (document: Readonly<Record<string, unknown>>) => readonly string[];
+
+/** The invalid values in whose place the members use others. A rejected document is reported as an invalid key instead. */
+function replacedValues(document: SettingMap): readonly string[] {
+  const { problems, rejected } = decodeDynamicConfig(document);
+  const lines = problems.filter(({ severity }) => severity === 'warning').map(settingProblemToText);
+  return rejected ? [] : lines.slice(0, NAMED_MAX);
+}
 
 /** Logs each problem with a key once, and again only when it changes. */
 export class ErrorReporter {
@@ -34,7 +45,8 @@ export class ErrorReporter {
   /** Cached by revision, because this runs for every decision. */
   private inConfig({ config: { raw, revision } }: ClusterView): readonly Problem[] {
     if (revision === this.reviewed.revision) return this.reviewed.problems;
-    const problems = raw === undefined ? [] : this.review(raw).map((detail) => ETCD_ERRORS.configWarning({ detail }));
+    const details = raw === undefined ? [] : [...replacedValues(raw), ...this.review(raw)];
+    const problems = details.map((detail) => ETCD_ERRORS.configWarning({ detail }));
     this.reviewed = { revision, problems };
     return problems;
   }

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
+import { isPlainHttp } from '../../config/sections/etcd.ts';
 import { keysFor } from '../../core/layout/keys.ts';
 import { slotNameOf } from '../../core/basics/slot-name.ts';
 import { isRecord, type JsonRecord } from '../../core/basics/json-record.ts';
@@ -120,12 +121,16 @@ function unsupportedKeys(config: JsonRecord): Obstacle {
   return [keys.length > 0, `a cluster file cannot express ${keys.join(', ')}`, `remove these settings, or ${BY_HAND}`];
 }
 
-function agentObstacles(
-  { running }: Server,
-  { config, unit, configPath, usesEnvironment }: OldAgent,
-): readonly Obstacle[] {
+function agentObstacles({ running }: Server, agent: OldAgent): readonly Obstacle[] {
+  const { config, unit, configPath, usesEnvironment } = agent;
+  const etcd = etcdOf(agent);
   return [
     unsupportedKeys(config),
+    [
+      etcd !== undefined && etcd.check !== 'full' && !isPlainHttp(etcd),
+      "a cluster file cannot change how etcd's certificate is verified",
+      `remove verify, verify_hostname and hostname_checks_common_name, or ${BY_HAND}`,
+    ],
     [usesEnvironment, `${unit} has settings in PATRONI_* variables`, `move them into ${configPath}`],
     [
       unit === UNITS.agent && configPath !== PATHS.member,

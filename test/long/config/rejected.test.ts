@@ -6,9 +6,9 @@ import { ownCluster, START_MS_MAX, startMembers } from '../../support/cluster-fi
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 import { waitsFor } from '../../support/sync-cluster.ts';
 
-async function misspell(cluster: TestCluster): Promise<void> {
+async function invalidate(cluster: TestCluster): Promise<void> {
   const config = JSON.parse(String(await cluster.storeValue('config')));
-  const value = JSON.stringify({ ...config, synchronous_cross_site: 'prefer-remote' });
+  const value = JSON.stringify({ ...config, synchronous_node_count: 0 });
   await cluster.etcd.members[0]?.request('kv/put', { key: btoa(cluster.keyPath('config')), value: btoa(value) });
 }
 
@@ -31,7 +31,7 @@ test('members lead only with a valid version, which edit-config can restore with
   const [first] = await startMembers(cluster);
   await cluster.synchronous(2, START_MS_MAX);
   await first.sql('create table kept as select 1 as id');
-  await misspell(cluster);
+  await invalidate(cluster);
   await everyoneLogs(cluster, 'KN6003');
 
   await Promise.all(cluster.members.map((member) => member.killNode()));
@@ -49,9 +49,9 @@ test('members lead only with a valid version, which edit-config can restore with
   await everyoneLogs(cluster, 'rule=V34');
   expect(await cluster.storeValue('leader')).toBeUndefined();
   expect((await leader.api('/patroni')).json['tags']).toEqual({ nofailover: true });
-  expect((await leader.ctl('explain')).stdout).toMatch(/\/config is invalid \(.*synchronous_cross_site/);
+  expect((await leader.ctl('explain')).stdout).toMatch(/\/config is invalid \(.*synchronous_node_count/);
 
-  const edit = await leader.ctl('edit-config', '--force', '-s', 'synchronous_cross_site=prefer_remote');
+  const edit = await leader.ctl('edit-config', '--force', '-s', 'synchronous_node_count=1');
   expect(edit.stdout).toContain('Configuration changed');
   const last = await cluster.streaming(2, START_MS_MAX);
   expect(await last.sql('select id from kept')).toEqual([{ id: 1 }]);

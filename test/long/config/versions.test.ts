@@ -1,5 +1,10 @@
 // PostgreSQL versions other than 15, if they are installed from PGDG packages or by .ci/run.
+import { execFileSync } from 'node:child_process';
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { servedCertificate } from '../../../src/features/admin/tls/served.ts';
+import { makeCertificates } from '../../support/certificates.ts';
 import { prepareCluster, until } from '../../support/kornak-cluster.ts';
 import { PostgresBench, SETTINGS } from '../../support/postgres-member.ts';
 import { binDirOf } from '../../support/postgres-versions.ts';
@@ -89,4 +94,36 @@ test('a standby of PostgreSQL 12 is restarted to be cut off only once: its start
   expect(upstream).toBeUndefined();
   await member.done({ kind: 'cutOff', settings: SETTINGS });
   expect(await member.standbyStatus()).toMatchObject({ startedAt, upstream: undefined, receiverRuns: false });
+});
+
+test('pg_hosts selects the certificate, and is tested before it applies', async ({ skip, onTestFinished }) => {
+  const binDir = binDirOf(19);
+  skip(binDir === undefined, 'it is not installed');
+  const cluster = await prepareCluster({ members: ['a'] });
+  onTestFinished(() => cluster.stop());
+  const member = cluster.member('a');
+  await member.edit({ postgresql: { bin_dir: binDir, config_dir: member.dir } });
+  member.start();
+  await cluster.primary();
+  for (const name of ['usual', 'shop']) {
+    const certificates = makeCertificates(name);
+    onTestFinished(() => certificates.remove());
+    const owner = String((await stat(member.dataDir)).uid);
+    execFileSync('install', ['-m600', '-o', owner, certificates.serverCert, join(member.dataDir, `${name}.crt`)]);
+    execFileSync('install', ['-m600', '-o', owner, certificates.serverKey, join(member.dataDir, `${name}.key`)]);
+  }
+  const edit = async (...lines: readonly string[]): Promise<string> => {
+    const setting = `postgresql.pg_hosts=${JSON.stringify(lines)}`;
+    const { stdout, stderr } = await cluster.ctl('edit-config', '--force', '-pssl=on', '-pssl_sni=on', '-s', setting);
+    return stdout + stderr;
+  };
+  const served = async (servername: string): Promise<string | undefined> =>
+    (await servedCertificate({ host: '127.0.0.1', port: member.port, isPostgres: true, servername }))?.subject;
+
+  expect(await edit('* usual.crt usual.key', 'shop shop.crt shop.key')).toContain('Configuration changed');
+  await until('it applies', async () => (await served('shop')) === 'CN=shop', 90_000);
+  expect(await served('other')).toBe('CN=usual');
+  expect(await member.show('hosts_file')).toBe(join(member.dir, 'pg_hosts.conf'));
+  expect(await edit('* absent.crt usual.key')).toMatch(/could not load server certificate file.*absent\.crt/);
+  expect(await cluster.storeValue('config')).not.toContain('absent');
 });

@@ -1,4 +1,4 @@
-// Logical slots that PostgreSQL 17 synchronizes itself: scenarios I2 and I3 in test/tables/scenarios.md.
+// Logical slots that PostgreSQL 17 synchronizes itself: scenarios I2, I3 and M1 to M6 in test/tables/scenarios.md.
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PASSWORDS, prepareCluster, type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
@@ -71,5 +71,72 @@ describe.skipIf(binDir === undefined)(title, () => {
     });
     await configure(null);
     expect(await has(primary, 'failover')).toBe(true);
+  });
+});
+
+describe.skipIf(binDir === undefined)('manage_synchronized_standby_slots', () => {
+  let cluster: TestCluster;
+  let primary: TestMember;
+  beforeAll(async () => {
+    const sync = { synchronous_mode: true, synchronous_mode_strict: true, manage_synchronized_standby_slots: true };
+    const dcs = { ...sync, loop_wait: 2, postgresql: { parameters: { wal_level: 'logical' } } };
+    cluster = await prepareCluster({ members: ['a', 'b', 'c'], dcs });
+    for (const member of cluster.members) await member.edit({ postgresql: { bin_dir: binDir } });
+    primary = cluster.member('a');
+    primary.start();
+    await cluster.primary(60_000);
+  });
+  afterAll(() => cluster.stop());
+
+  const lists = (slots: string): Promise<unknown> =>
+    until(`the slots are "${slots}"`, async () => (await primary.show('synchronized_standby_slots')) === slots, 60_000);
+  const patch = async (body: object): Promise<void> =>
+    expect((await primary.api('/config', { method: 'PATCH', body })).status).toBe(200);
+
+  test('M1: the placeholder gives way to the slot of the first synchronous standby', async () => {
+    await lists('__patroni_strict_sync_replica_placeholder__');
+    cluster.member('b').start();
+    await lists('b');
+    expect((await slotsOf(primary)).has('b')).toBe(true);
+  });
+
+  test("M3: the user's value applies only while the setting is off", async () => {
+    const parameters = { synchronized_standby_slots: 'own' };
+    await patch({ manage_synchronized_standby_slots: false, postgresql: { parameters } });
+    await lists('own');
+    await patch({ manage_synchronized_standby_slots: true });
+    await lists('b');
+  });
+
+  test('a value from ALTER SYSTEM is removed, each time', async () => {
+    const altered = "select from pg_file_settings where setting = 'altered'";
+    for (const time of ['first', 'second']) {
+      await primary.sql("alter system set synchronized_standby_slots = 'altered'");
+      await primary.sql('select pg_reload_conf()');
+      await until(`it is removed the ${time} time`, async () => (await primary.sql(altered)).length === 0, 60_000);
+      await lists('b');
+    }
+  });
+
+  test('M2: the slots follow the synchronous standbys', async () => {
+    cluster.member('c').start();
+    await patch({ synchronous_node_count: 2 });
+    await lists('b,c');
+    await cluster.member('c').killNode();
+    await lists('b');
+  });
+
+  test('M5, M6: in quorum mode every voter is listed', async () => {
+    await patch({ synchronous_mode: 'quorum', synchronous_node_count: 1 });
+    cluster.member('c').start();
+    await lists('b,c');
+    await cluster.synchronous(2, 60_000);
+  });
+
+  test('M4: after a failover the new primary lists its own standbys', async () => {
+    const former = primary;
+    await former.killNode();
+    primary = await cluster.primary(60_000, former);
+    await lists(primary.name === 'b' ? 'c' : 'b');
   });
 });

@@ -233,6 +233,17 @@ describe('a standby cluster', () => {
     expect(await receiver()).toEqual(before);
   });
 
+  test('follows hosts with their own ports under a configured name, and returns to the default', async () => {
+    const leader = near.member('n2');
+    const ports = [...far.others(source), source].map(({ port }) => port).join();
+    const section = { host: '127.0.0.1,127.0.0.1', port: ports, application_name: 'site b' };
+    expect(await patch(leader, { standby_cluster: section })).toBe(200);
+    await streamsFrom(source, 'site b', 'near_slot');
+    const usual = { host: '127.0.0.1', port: source.port, application_name: null };
+    expect(await patch(leader, { standby_cluster: usual })).toBe(200);
+    await streamsFrom(source, 'near/n2', 'near_slot');
+  });
+
   test('D6: fails over to the remaining member', async () => {
     await near.member('n2').killNode();
     await until('n1 leads', async () => (await near.member('n1').api('/standby_leader')).status === 200, 60_000);

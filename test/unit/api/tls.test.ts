@@ -57,6 +57,22 @@ test('the listener closes at once, even with an unfinished TLS handshake', async
   expect(await Promise.race([closed, late])).toBe('closed');
 });
 
+test.each([
+  ['handshake', { handshakeTimeoutMs: 50 }],
+  ['request', { requestTimeoutMs: 50, tls: undefined }],
+])(
+  'a client that stalls in the %s is disconnected after the configured time',
+  async (_, settings) => {
+    const { port } = await started(settings);
+    const client = connect(port, '127.0.0.1').on('error', () => undefined);
+    if ('tls' in settings) client.write('GET /health HTTP/1.1\r\n');
+    // The default of 10 s would outlast the test.
+    await once(client.resume(), 'close');
+    expect(client.destroyed).toBe(true);
+  },
+  8_000,
+);
+
 /** The statuses of a request that reads and of one that changes; 0: no answer. */
 async function statuses(port: number, options: ApiClientOptions = {}): Promise<readonly number[]> {
   const call = apiClient({ caFile: certificates.ca, ...options });

@@ -28,12 +28,17 @@ const { local, dynamic, variables } = released('settings', '0.1.0') as {
 };
 
 // A setting that used to be ignored may be applied now.
+/** A setting without an effect may gain one, or a warning that it has none. */
+function allowedAfter(outcome: SettingOutcome): readonly SettingOutcome[] {
+  return outcome === 'accepted' ? [outcome, 'accepted with a warning', 'applied'] : [outcome, 'applied'];
+}
+
 test.each(local)('the local setting $key is still $outcome', async (sample) => {
-  expect([sample.outcome, 'applied']).toContain(await observeLocalSetting(sample));
+  expect(allowedAfter(sample.outcome)).toContain(await observeLocalSetting(sample));
 });
 
 test.each(dynamic)('the dynamic setting $key is still $outcome', async (sample) => {
-  expect([sample.outcome, 'applied']).toContain(await observeDynamicSetting(sample));
+  expect(allowedAfter(sample.outcome)).toContain(await observeDynamicSetting(sample));
 });
 
 describe.each(['PATRONI', 'KORNAK'])('%s_ variables', (prefix) => {

@@ -420,11 +420,19 @@ describe('with the synchronous standby b', () => {
   });
 
   test('synchronized_standby_slots lists existing slots, and a difference is corrected once', () => {
-    expect(standbySlotsFor('ANY 1 ("Node-1",b)', ['c', 'node_1'])).toEqual(['node_1']);
+    expect(standbySlotsFor('default', 'ANY 1 ("Node-1",b)', ['c', 'node_1'])).toEqual(['node_1']);
     expect(applied(leading({ ...given, server: { ...server, standbySlots: ['b'] } }))).toBeUndefined();
     const differing = { ...given, server: { ...server, standbySlots: [] } };
-    expect(applied(leading(differing))).toMatchObject({ syncNames: 'b', managesStandbySlots: true });
+    expect(applied(leading(differing))).toMatchObject({ syncNames: 'b', standbySlots: 'default' });
     expect(applied(leading({ ...differing, mem: leading(differing).memory }))).toBeUndefined();
+  });
+
+  test('manage_synchronized_standby_slots overrides the parameter without carried slots', () => {
+    const managed = { ...SYNC, kornak: {}, manage_synchronized_standby_slots: true };
+    const settings = (config: Record<string, unknown>) =>
+      applied(leading({ ...given, config, server: { ...server, standbySlots: ['own'] } }));
+    expect(settings(managed)).toMatchObject({ syncNames: 'b', standbySlots: 'override' });
+    expect(settings({ ...managed, postgresql: { use_slots: false } })?.standbySlots).toBeUndefined();
   });
 
   test('slots are at risk if they are not carried, or not ready on the successor', () => {

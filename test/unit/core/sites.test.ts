@@ -9,7 +9,6 @@ import { decodeStatus, encodeStatus, NO_STATUS } from '../../../src/core/layout/
 import type { ClusterView, FailoverRequest, Member } from '../../../src/core/model/cluster.ts';
 import { seen, unknown } from '../../../src/core/model/seen.ts';
 import { siteProblem } from '../../../src/core/operations/leader-change.ts';
-import { decodeDynamicConfig } from '../../../src/core/settings/dynamic-config.ts';
 import { deadStandbys, noteStalls } from '../../../src/core/sync/stalled.ts';
 import { formatPlaceholder } from '../../../src/core/sync/sync-names.ts';
 import { dueSiteReturn } from '../../../src/core/topology/preferred-site.ts';
@@ -228,10 +227,6 @@ test('the member key, /status and /failover keep the site', () => {
   expect(encodeStatus(at(1), decodeStatus(status).value)).toBe(status);
   const request = '{"leader":"a","site":"west"}';
   expect(encodeFailover(decodeFailover(request).value)).toBe(request);
-});
-
-test('a misspelled policy is rejected', () => {
-  expect(decodeDynamicConfig({ synchronous_cross_site: 'remote-only' }).rejected).toBe(true);
 });
 
 test('a switchover to a site where the primary would have no standby warns, and strict mode refuses it', () => {

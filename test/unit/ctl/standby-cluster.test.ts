@@ -46,6 +46,14 @@ describe('demote-cluster', () => {
     ]);
   });
 
+  test('sets a port for each host, and the name on the remote cluster', async () => {
+    const one = session([LEADS, { ...LEADS, config: OF_STANDBY, 'members/postgresql0': member('standby_leader') }]);
+    await demoteCluster({ ...OPTIONS, host: 'a,b', port: '5432,5433', applicationName: 'dr' }, one);
+    expect(one.calls[0]).toMatchObject({
+      body: { standby_cluster: { host: 'a,b', port: '5432,5433', application_name: 'dr' } },
+    });
+  });
+
   test('shows the LSN that the remote cluster must reach before its promotion', async () => {
     const follows = member('standby_leader').replace('{', '{"xlog_location":67108960,');
     const one = session([LEADS, { ...LEADS, config: OF_STANDBY, 'members/postgresql0': follows }]);

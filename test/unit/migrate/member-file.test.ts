@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { featureSettingsOf } from '../../../src/config/features/feature-settings.ts';
 import { readYaml } from '../../../src/config/yaml/yaml-file.ts';
 import { wantedService } from '../../../src/features/consul/service.ts';
-import { convertFile } from '../../../src/features/migrate/member-file.ts';
+import { convertFile, convertSettings, droppedSettings } from '../../../src/features/migrate/member-file.ts';
 
 const convert = (text: string, hosts = 'e1'): string => convertFile(text, 'patroni.yml', hosts);
 const settings = (text: string, hosts?: string) => readYaml(convert(text, hosts), '').map ?? {};
@@ -42,6 +42,20 @@ test.each([
   ...['', 'e1:x', 'user:secret@e1', 'http://a,https://b'].map((hosts) => ['etcd: {host: a}', hosts, 'KN2303']),
 ])('refuses %j with %j', async (text, hosts, code) => {
   await expect(Promise.resolve().then(() => convert(text, hosts))).rejects.toMatchObject({ problem: { code } });
+});
+
+test("a skipped check of etcd's certificate carries over, but not to another etcd", () => {
+  const checks = { verify: false, verify_hostname: false, hostname_checks_common_name: false };
+  const converted = (old: object) => settings(JSON.stringify(old))['etcd3'];
+  expect(converted({ etcd: { hosts: 'e0,e1', ...checks } })).toEqual({ ...etcd3, ...checks });
+  expect(converted({ etcd: { host: 'old' }, etcd3: checks })).toEqual({ ...etcd3, ...checks });
+  expect(converted({ etcd: { host: 'old', ...checks } })).toEqual({ ...etcd3, hostname_checks_common_name: false });
+  expect(converted({ zookeeper: { hosts: ['z'], verify: false } })).toEqual(etcd3);
+});
+
+test('the keys that are left out are named', () => {
+  const old = { consul: { host: 'c', register_service: true, verify: false, dc: 'east' }, etcd3: { cacert: '/ca' } };
+  expect(droppedSettings(old, convertSettings(old, 'e1'))).toEqual([expect.stringMatching(/left out: consul\.dc$/)]);
 });
 
 test('an existing kornak section keeps its settings', () => {

@@ -4,7 +4,7 @@ import { alonePermission, holdsCommits } from '../../model/alone.ts';
 import type { ServerSettings } from '../../model/job.ts';
 import type { Memory } from '../../model/memory.ts';
 import type { SynchronousMode } from '../../settings/dynamic-config.ts';
-import { carriesSlots } from '../../slots/carried-slots.ts';
+import { standbySlotsMode } from '../../slots/standby-slots.ts';
 import { namesOfNewTerm, namesToRestartWith } from '../../sync/first-names.ts';
 import type { Context } from '../context/context.ts';
 
@@ -13,6 +13,7 @@ export function settingsWith(ctx: Context, syncNames: string | undefined): Serve
   const { parameters, pgHba, pgIdent } = ctx.config;
   const feedback = ctx.wantsFeedback ? { hotStandbyFeedback: true } : {};
   const { recovery } = ctx;
+  const standbySlots = standbySlotsMode(ctx.config);
   const managesSync = ctx.config.synchronousMode !== 'off';
   return {
     parameters,
@@ -21,7 +22,7 @@ export function settingsWith(ctx: Context, syncNames: string | undefined): Serve
     syncNames,
     managesSync,
     ...feedback,
-    ...(carriesSlots(ctx.config) && { managesStandbySlots: true }),
+    ...(standbySlots && { standbySlots }),
     ...(recovery && { recovery }),
     ...(ctx.held && leaderSettings(ctx)),
   };

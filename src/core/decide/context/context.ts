@@ -8,6 +8,7 @@ import type { Memory } from '../../model/memory.ts';
 import { isMigrating } from '../../model/migration.ts';
 import type { LeaseState, Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
+import { withPreviousPolicy } from '../../settings/cross-site-policy.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../settings/dynamic-config.ts';
 import { effectiveConfig } from '../../settings/effective-config.ts';
 import { isStandbyCluster } from '../../settings/is-standby-cluster.ts';
@@ -120,7 +121,8 @@ function withConfigBar(obs: Observation, mem: Memory): Observation {
 export function makeContext(observed: Observation, mem: Memory): Context {
   const obs = withConfigBar(observed, mem);
   const view = withLeaderSeen(known(obs.cluster), mem);
-  const shared = view?.config.value ?? lastShared(obs, mem);
+  const stated = view?.config.value;
+  const shared = stated === undefined ? lastShared(obs, mem) : withPreviousPolicy(stated, mem.lastConfig);
   const sql = known(obs.postgres.sql);
   const topology = topologyOf(obs, mem, view);
   const config = effectiveConfig(shared, obs.self.overrides);

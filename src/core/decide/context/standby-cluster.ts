@@ -1,6 +1,8 @@
 // The remote cluster that a standby cluster replicates from.
 import { isDemotedForSwitch } from '../../model/cluster-switch.ts';
 import type { FollowTarget } from '../../model/job.ts';
+import { remoteName } from '../../settings/remote-name.ts';
+import { upstreamText } from '../../topology/upstream.ts';
 import type { Context } from './context.ts';
 
 /** This member holds the leader lock of a standby cluster, and its PostgreSQL is read-only. */
@@ -20,13 +22,13 @@ export function isStandbyClusterTerm({ config, mem }: Context): boolean {
 export function remoteTarget({ config, obs, me, view }: Context): FollowTarget | undefined {
   const { standbyCluster } = config;
   if (standbyCluster?.host === undefined || isDemotedForSwitch(view)) return undefined;
-  const { host, port, primarySlotName } = standbyCluster;
+  const { host, port, ports, primarySlotName } = standbyCluster;
+  const upstream = { host, port, ...(ports && { ports }) };
   return {
-    member: `${host}:${port}`,
-    upstream: { host, port },
+    member: upstreamText(upstream),
+    upstream,
     slot: config.useSlots ? primarySlotName : undefined,
-    // Under its bare member name, it could be mistaken for a synchronous standby of the remote cluster (docs/adr/0015).
-    remote: { applicationName: config.standbyApplicationName === 'member' ? me : `${obs.self.scope}/${me}` },
+    remote: { applicationName: remoteName(config, obs.self.scope, me) },
   };
 }
 

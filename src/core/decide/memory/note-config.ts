@@ -5,6 +5,7 @@ import { type Memory, revised } from '../../model/memory.ts';
 import type { RejectedConfig } from '../../model/memory/settings.ts';
 import type { Observation } from '../../model/observation.ts';
 import { known } from '../../model/seen.ts';
+import { withPreviousPolicy } from '../../settings/cross-site-policy.ts';
 import { decodeDynamicConfig, type DynamicConfig } from '../../settings/dynamic-config.ts';
 import type { Noted } from './note-ended.ts';
 
@@ -16,6 +17,7 @@ function synchronousSettings(stated: DynamicConfig, { config, sync }: ClusterVie
     synchronousModeStrict: stated.synchronousModeStrict || config.raw === undefined,
     synchronousNodeCount: stated.synchronousNodeCount,
     requireStandby: stated.requireStandby,
+    managesStandbySlots: stated.managesStandbySlots,
   };
 }
 
@@ -44,12 +46,18 @@ function rejectedNow({ lastConfig }: Memory, { self }: Observation, view: Cluste
   };
 }
 
+function lastValid({ lastConfig }: Memory, { self }: Observation, { config }: ClusterView): DynamicConfig | undefined {
+  if (config.value === undefined) return lastConfig;
+  const previous = lastConfig ?? (self.hasKeptConfig ? decodeDynamicConfig(self.initialConfig).config : undefined);
+  return withPreviousPolicy(config.value, previous);
+}
+
 /** The finding lasts through an outage of etcd. */
 export function noteConfig(mem: Memory, obs: Observation): Noted {
   const view = known(obs.cluster);
   if (view === undefined) return { memory: mem, events: [] };
   const rejectedConfig = rejectedNow(mem, obs, view);
-  const memory = revised(mem, { lastConfig: view.config.value ?? mem.lastConfig, rejectedConfig });
+  const memory = revised(mem, { lastConfig: lastValid(mem, obs, view), rejectedConfig });
   if (rejectedConfig?.barsLock !== true || mem.rejectedConfig?.barsLock === true) return { memory, events: [] };
   const problem = HA_ERRORS.noAcceptedConfig();
   return { memory, events: [{ kind: 'health.changed', text: problem.message, level: 'ERROR', problem, evidence: {} }] };

@@ -14,9 +14,10 @@ export const demoteClusterCommand = command('demote-cluster [cluster]', {
   placement: 'changes',
   options: {
     '--host <host>': 'host of the remote primary, or a comma-separated list',
-    '--port <port>': 'port of the remote primary',
+    '--port <port>': 'port of the remote primary, or a comma-separated list with one for each host',
     '--restore-command <command>': 'command that fetches WAL from the archive of the remote cluster',
     '--primary-slot-name <slot>': 'replication slot on the remote primary; you must create it',
+    '--application-name <name>': 'application_name of the standby leader on the remote primary',
     ...PLAN_OPTIONS,
   },
 }).run(async (input, session) => (await import('./standby-cluster.ts')).demoteCluster(input, session));

@@ -45,10 +45,16 @@ const TWO_PRIMARIES_WARNING =
 
 /** Converts the cluster to a standby cluster. Returns when it has a standby leader and the previous leader is running. */
 export async function demoteCluster(options: ChangeOptions, session: Session): Promise<number> {
-  const { host, port, restoreCommand, primarySlotName } = options;
+  const { host, port, restoreCommand, primarySlotName, applicationName } = options;
   if (host === undefined && port === undefined && restoreCommand === undefined)
     throw new Refusal(CTL_ERRORS.standbyTargetRequired());
-  const given = { host, port, primary_slot_name: primarySlotName, restore_command: restoreCommand };
+  const given = {
+    host,
+    port,
+    primary_slot_name: primarySlotName,
+    application_name: applicationName,
+    restore_command: restoreCommand,
+  };
   const section = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
   const patch = { standby_cluster: section };
   const [refusal] = decodeDynamicConfig(patch).warnings;

@@ -22,7 +22,7 @@ import { systemAuthorities } from '../../../system/trust-store.ts';
 import type { MigrationAccess } from '../access.ts';
 import { finishObstacle, remainingStep, roleOf } from '../checks.ts';
 import { abortMigration, checkAbort, checkFinish, finishMigration, readMigration } from '../end.ts';
-import { convertFile, convertSettings, oldStoreOf, reviewSettings } from '../member-file.ts';
+import { convertFile, convertSettings, droppedSettings, oldStoreOf, reviewSettings } from '../member-file.ts';
 import { planStart, runStart, type StartPlan } from '../start.ts';
 import type { StepFlags } from '../commands.ts';
 
@@ -63,10 +63,15 @@ async function open(
   return { scope, apiUrl, callApi, keys, store, operations, observer: terminal };
 }
 
+function warnOfDropped({ original, converted }: Settings, terminal: Terminal): void {
+  for (const line of droppedSettings(original.map, converted.map)) terminal.talk(`Warning: ${line}`);
+}
+
 async function start(flags: MigrateFlags, terminal: Terminal): Promise<void> {
   const settings = await readSettings(flags);
   const store = oldStoreOf(settings.original.map);
   const findings = reviewSettings(settings.converted);
+  warnOfDropped(settings, terminal);
   const access = await open(settings, terminal);
   const plan = await planStart(access, access.apiUrl, settings.converted.map);
   const lines = planLines(access, { ...plan, differences: [...plan.differences, ...findings] }, store);
@@ -121,13 +126,14 @@ function planLines(
 
 async function printFile(flags: MigrateFlags, terminal: Terminal): Promise<void> {
   const { configFile, etcd3 = '' } = flags;
-  const { converted } = await readSettings(flags);
+  const settings = await readSettings(flags);
   if (configFile === undefined || !(await stat(configFile)).isFile())
     throw new Refusal(
       MIGRATE_ERRORS.unusableFile({ detail: "-c must name the one file that has the old store's section" }),
     );
   const text = convertFile(decodeText(await readFile(configFile), configFile), configFile, etcd3);
-  for (const line of reviewSettings(converted)) terminal.talk(`Warning: ${line}`);
+  warnOfDropped(settings, terminal);
+  for (const line of reviewSettings(settings.converted)) terminal.talk(`Warning: ${line}`);
   terminal.out(text.replace(/\n$/, ''));
 }
 

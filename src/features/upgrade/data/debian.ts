@@ -30,9 +30,9 @@ import type { Journal, UpgradingMember } from '../journal.ts';
 import { stepFailure } from './programs.ts';
 
 const COMMAND_MS = 60_000;
-/** In postgresql.conf, pg_hba.conf and pg_ident.conf. */
+/** In postgresql.conf, pg_hba.conf, pg_ident.conf and pg_hosts.conf. */
 const NAMES_FILE =
-  /^([ \t]*(?:include(?:_if_exists|_dir)?|hba_file|ident_file)(?:[ \t]*=[ \t]*|[ \t]+|(?=')))(?:(['"])(.+?)\2|([^\s#'"]+))/gim;
+  /^([ \t]*(?:include(?:_if_exists|_dir)?|hba_file|ident_file|hosts_file)(?:[ \t]*=[ \t]*|[ \t]+|(?=')))(?:(['"])(.+?)\2|([^\s#'"]+))/gim;
 
 /** The agent may not have read the recorded move yet. */
 async function locationOf({ member, dataDir }: UpgradingMember): Promise<ConfigLocation> {

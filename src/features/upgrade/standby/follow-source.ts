@@ -2,6 +2,7 @@
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import { type Source, whyNotReplaceable } from '../../../core/stop/source-writes.ts';
+import { serversOf } from '../../../core/topology/upstream.ts';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { directoryVersion } from '../../../postgres/access/data/data-directory.ts';
 import { withConnection } from '../../../postgres/access/sql/sql-connection.ts';
@@ -73,10 +74,10 @@ function notReady(reason: string, remedy: string): Refusal {
 
 /** Any member may be the one that clones the source, so each tries the connection that a clone needs. */
 async function readSource({ context, member, signal }: UpgradingMember, { config }: ClusterView): Promise<Source> {
-  const { host: hosts = '', port = 0 } = config.value?.standbyCluster ?? {};
+  const source = config.value?.standbyCluster;
   const { database, replication } = member.config().postgresql;
   const failures: string[] = [];
-  for (const host of hosts.split(',')) {
+  for (const { host, port } of serversOf({ port: 0, ...source, host: source?.host ?? '' })) {
     const place = { host, port, database, login: withDefaultOptions(replication), replication: 'true' } as const;
     const deadline = deadlineIn(context.clock, ASK_MS, signal);
     try {

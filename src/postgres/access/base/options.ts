@@ -51,6 +51,8 @@ export interface PostgresOptions {
   /** From the local file, which overrides the dynamic configuration. */
   readonly pgHba?: readonly string[] | undefined;
   readonly pgIdent?: readonly string[] | undefined;
+  /** From the local file or the dynamic configuration. */
+  readonly pgHosts?: readonly string[] | undefined;
   /** The files whose lines above come from a misspelled key. They apply only to a new cluster, or to one that already uses them. */
   readonly misspelledFiles?: readonly string[] | undefined;
   readonly recoveryConf?: Readonly<Record<string, unknown>> | undefined;

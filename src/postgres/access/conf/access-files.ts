@@ -6,13 +6,14 @@ import { isGenerated, isWrittenByUs } from './postgresql-conf.ts';
 import { copyOwned, exists, type FileTarget, readIfPresent, replaceFile } from '../../../system/write-file.ts';
 import { withoutRejectingLines } from './closed-primary.ts';
 import type { FileReads } from './file-reads.ts';
+import type { AccessFileName } from './managed-files.ts';
 
 const BANNER = '# Written by kornak: do not edit. Change it in the configuration.';
 /** Tells later writes, also on a clone, that this generated file does not hold the lines of a misspelled key. */
 const KEY_IGNORED = "# A misspelled key in the member's file is ignored.";
 
 export interface AccessFile extends FileTarget {
-  readonly name: 'pg_hba.conf' | 'pg_ident.conf';
+  readonly name: AccessFileName;
   /** The configured lines. If there are none, the file is left unchanged. */
   readonly lines: readonly string[] | undefined;
   /** The lines that apply instead where a misspelled key is ignored. */

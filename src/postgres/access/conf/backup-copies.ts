@@ -8,7 +8,7 @@ import { copyOwned, readIfPresent } from '../../../system/write-file.ts';
  */
 export async function saveBackupCopies(options: PostgresOptions): Promise<void> {
   const { conf, base } = confNamesOf(options);
-  for (const name of [conf, base, 'pg_hba.conf', 'pg_ident.conf']) {
+  for (const name of [conf, base, 'pg_hba.conf', 'pg_ident.conf', 'pg_hosts.conf']) {
     const from = join(configDirOf(options), name);
     const to = join(options.dataDir, `${name}.backup`);
     try {

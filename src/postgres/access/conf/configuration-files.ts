@@ -9,6 +9,7 @@ import type { SettingMap } from '../../../core/settings/read-settings.ts';
 import type { RoleSettings } from '../../../core/settings/role-settings.ts';
 import { isRecoveryParameter } from '../../../core/settings/recovery-parameters.ts';
 import { type ServerParameter, serverParameters } from '../../../core/settings/server-parameters.ts';
+import { upstreamText } from '../../../core/topology/upstream.ts';
 import { allEnded } from '../../../system/all-ended.ts';
 import { type AccessFile, writeAccessFile } from './access-files.ts';
 import { withArchiving, withBacklog } from './archiving.ts';
@@ -19,7 +20,14 @@ import { writeGenerated } from './generated-file.ts';
 import { configDirOf, confNamesOf, confPathOf, pgpassFileOf, type PostgresOptions } from '../base/options.ts';
 import { checkTargetsBeforeWrite } from './pending-restore.ts';
 import { writePgpass } from './pgpass.ts';
-import { type ConfText, confText, recoveryLinesOf, settingIn, withoutSettings } from './postgresql-conf.ts';
+import {
+  type ConfText,
+  confText,
+  type OwnParameters,
+  recoveryLinesOf,
+  settingIn,
+  withoutSettings,
+} from './postgresql-conf.ts';
 import {
   namesRemoteArchive,
   primaryLines,
@@ -29,7 +37,8 @@ import {
   type UpstreamTexts,
 } from './recovery-settings.ts';
 import { type FileTarget, readIfPresent, writeFileIfChanged } from '../../../system/write-file.ts';
-import { standbySlotsDefault } from './standby-slots.ts';
+import { STANDBY_SLOTS, standbySlotsParameters } from './standby-slots.ts';
+import { type ManagedFiles, managedFiles } from './managed-files.ts';
 import { CLOSED_PARAMETERS, NO_WORKERS_ARGUMENTS, rejectingLines } from './closed-primary.ts';
 import { type FileReads, SharedReads } from './file-reads.ts';
 
@@ -60,6 +69,8 @@ export interface WrittenConfiguration {
   readonly hasRemoteArchive: boolean;
   /** Values set by ALTER SYSTEM had overridden the agent's, and were removed. */
   readonly wasOverridden: boolean;
+  /** One message for each configured setting that this server cannot use. */
+  readonly unused: readonly string[];
   /** Set if the files close the server to applications. */
   readonly rejectedRoles?: RejectedRoles;
 }
@@ -88,6 +99,7 @@ export class ConfigurationFiles {
   /** From the last write that the server was signalled to read. */
   #rejectedRoles: RejectedRoles;
   #closureDueMs = 0;
+  readonly #reportedUnused = new Set<string>();
 
   /**
    * While `rolesToReject` returns a list, a primary rejects those roles, and is read-only by default for the others. It starts without
@@ -125,7 +137,7 @@ export class ConfigurationFiles {
       });
   }
 
-  /** Updates postgresql.conf, pg_hba.conf, pg_ident.conf and the pgpass file where they differ. */
+  /** Updates postgresql.conf, pg_hba.conf, pg_ident.conf, pg_hosts.conf and the pgpass file where they differ. */
   write(wanted: Configuration): Promise<WrittenConfiguration> {
     this.#written = undefined;
     this.#settings = wanted.settings;
@@ -138,10 +150,18 @@ export class ConfigurationFiles {
       const closure = { toReject: this.#rolesToReject(), isElected: this.#isElected() };
       const result = await writeConfiguration(this.#options, wanted, closure, reads);
       reads.forget();
+      this.#reportOnce(result.unused);
       if (result.wasOverridden) this.#syncPeriod = undefined;
       if (writes === this.#writes) this.#written = { wanted, result, isLoaded: false };
       return result;
     });
+  }
+
+  #reportOnce(unused: readonly string[]): void {
+    for (const text of unused.filter((each) => !this.#reportedUnused.has(each))) {
+      this.#reportedUnused.add(text);
+      this.#options.note?.(text, 'WARNING');
+    }
   }
 
   /**
@@ -178,22 +198,21 @@ export class ConfigurationFiles {
    * The upstream in this member's configuration file, if any. A primary_conninfo that differs from what the agent would
    * write now, such as one copied from another member, is ignored.
    */
-  async upstream(): Promise<FollowTarget | undefined> {
+  async upstream(remoteName?: string): Promise<FollowTarget | undefined> {
     const lines = recoveryLinesOf((await readIfPresent(confPathOf(this.#options))) ?? '');
     const written = settingIn(lines, 'primary_conninfo') ?? '';
     const upstream = upstreamFromConninfo(written);
     if (upstream === undefined) return undefined;
     const slot = settingIn(lines, 'primary_slot_name') ?? '';
     const target = {
-      member: `${upstream.host}:${upstream.port}`,
+      member: upstreamText(upstream),
       upstream,
       slot: slot === '' ? undefined : slot,
     };
     const majorVersion = (await directoryVersion(this.#options.dataDir)) ?? 0;
-    const remote = { applicationName: `${this.#options.scope}/${this.#options.memberName}` };
-    return [target, { ...target, remote }].find(
-      (each) => primaryConninfo(this.#options, each, majorVersion) === written,
-    );
+    const names = [`${this.#options.scope}/${this.#options.memberName}`, remoteName ?? []].flat();
+    const asRemote = names.map((applicationName) => ({ ...target, remote: { applicationName } }));
+    return [target, ...asRemote].find((each) => primaryConninfo(this.#options, each, majorVersion) === written);
   }
 }
 
@@ -221,22 +240,23 @@ async function writeConfiguration(
   const { roleSettings, rejectedRoles } = settingsForRole(options, wanted, isPrimary, toReject);
   const { parameters, recovery, isSyncOurs } = parametersOf(options, settings, majorVersion, roleSettings?.parameters);
   const texts = [...parameters.values()].map((found) => withMinimum(found, wanted.minimums));
-  const files = filesOf(options, parameters);
+  const files = managedFiles(options, roleSettings, parameters, majorVersion);
   const lines =
     followed === undefined
       ? primaryLines()
       : recoveryLines(options, recovery, followed, remoteRecovery(options, wanted, before));
   const managed = [...texts.map(({ name, text }) => [name, text] as const), ...files.parameters];
   const named = await withBacklog(options, await withArchiving(options, managed, recovery, reads), reads);
-  const defaults = [...defaultsOf(settings), ...(await standbySlotsDefault(options.dataDir, settings, majorVersion))];
+  const slots = await standbySlotsParameters(options.dataDir, settings, majorVersion);
+  const reserved = [...(isSyncOurs ? [SYNC_NAMES] : []), ...(slots.overrides ? [STANDBY_SLOTS] : [])];
   // In parallel, because a promotion waits for these writes.
   const [wasOverridden] = await allEnded([
-    stripAutoConf(target(options.dataDir, 'postgresql.auto.conf'), isSyncOurs, reads),
+    stripAutoConf(target(options.dataDir, 'postgresql.auto.conf'), reserved, reads),
     writeConf(
       options,
       target(configDirOf(options), confNamesOf(options).conf),
       {
-        defaults,
+        ...ownParameters(settings, slots, files),
         parameters: withClosure(named, rejectedRoles),
         recoveryLines: lines,
       },
@@ -251,6 +271,7 @@ async function writeConfiguration(
     directories: directoriesOf(parameters),
     hasRemoteArchive: namesRemoteArchive(lines),
     wasOverridden,
+    unused: [...files.unused, ...unusedSlotsSetting(settings, slots)],
     rejectedRoles,
   };
 }
@@ -276,8 +297,17 @@ function withClosure(parameters: ConfText['parameters'], rejectedRoles: Rejected
     : [...parameters.filter(([name]) => !(name in CLOSED_PARAMETERS)), ...Object.entries(CLOSED_PARAMETERS)];
 }
 
-function defaultsOf({ exitsAfterCrash }: ServerSettings): ConfText['parameters'] {
-  return exitsAfterCrash === true ? [['restart_after_crash', 'off']] : [];
+function ownParameters({ exitsAfterCrash }: ServerSettings, ...others: readonly OwnParameters[]): OwnParameters {
+  const ofCrash = exitsAfterCrash === true ? [['restart_after_crash', 'off'] as const] : [];
+  return {
+    defaults: [...ofCrash, ...others.flatMap(({ defaults = [] }) => defaults)],
+    overrides: others.flatMap(({ overrides = [] }) => overrides),
+  };
+}
+
+function unusedSlotsSetting({ standbySlots }: ServerSettings, written: OwnParameters): readonly string[] {
+  const isUnused = standbySlots === 'override' && written.overrides === undefined;
+  return isUnused ? ['manage_synchronized_standby_slots has no effect: it needs PostgreSQL 17 or later'] : [];
 }
 
 function remoteRecovery(
@@ -312,7 +342,7 @@ async function writeAccessFiles(
     rejectedRoles,
   }: {
     roleSettings: RoleSettings | undefined;
-    files: ReturnType<typeof filesOf>;
+    files: ManagedFiles;
     target: TargetIn;
     rejectedRoles: RejectedRoles;
   },
@@ -320,18 +350,20 @@ async function writeAccessFiles(
 ): Promise<void> {
   const dir = configDirOf(options);
   const keeps = isNew !== true || dir !== options.dataDir;
-  const fileOf = (name: AccessFile['name'], key: 'pgHba' | 'pgIdent'): AccessFile => ({
-    ...target(dir, name),
-    keeps,
-    reads,
+  const isNewCluster = isNew === true && role.kind === 'primary';
+  const linesOf = (key: 'pgHba' | 'pgIdent'): Pick<AccessFile, 'lines' | 'linesWithoutKey'> => ({
     lines: roleSettings?.[key] ?? options[key] ?? settings[key],
-    isNewCluster: isNew === true && role.kind === 'primary',
     linesWithoutKey: roleSettings?.[key] ?? settings[key],
   });
-  const hba = fileOf('pg_hba.conf', 'pgHba');
-  const ident = fileOf('pg_ident.conf', 'pgIdent');
-  if (files.isHbaOurs) await writeAccessFile(options, hba, rejectingLines(options, rejectedRoles));
-  if (files.isIdentOurs) await writeAccessFile(options, ident);
+  const contents = {
+    'pg_hba.conf': linesOf('pgHba'),
+    'pg_ident.conf': linesOf('pgIdent'),
+    'pg_hosts.conf': { lines: files.hostsLines, linesWithoutKey: undefined },
+  };
+  for (const name of files.names) {
+    const file = { ...target(dir, name), ...contents[name], keeps, reads, isNewCluster };
+    await writeAccessFile(options, file, name === 'pg_hba.conf' ? rejectingLines(options, rejectedRoles) : undefined);
+  }
 }
 
 /** Directories that must exist before a start. A name that begins with @ is an abstract socket, which needs none. */
@@ -388,7 +420,11 @@ export function parametersOf(
   const isOurs = settings.managesSync || settings.syncNames !== undefined;
   const found = serverParameters(
     { ...options.localParameters, ...roleSettings },
-    { parameters: settings.parameters, synchronousMode: isOurs ? 'on' : 'off' },
+    {
+      parameters: settings.parameters,
+      synchronousMode: isOurs ? 'on' : 'off',
+      managesStandbySlots: settings.standbySlots === 'override',
+    },
     fixed,
   );
   const parameters = new Map(found.parameters);
@@ -408,21 +444,6 @@ function withMinimum(parameter: ServerParameter, minimums: Configuration['minimu
     : { ...parameter, text: String(minimum) };
 }
 
-/** The agent manages pg_hba.conf and pg_ident.conf unless hba_file or ident_file names another file. */
-function filesOf(options: PostgresOptions, parameters: ReadonlyMap<string, ServerParameter>) {
-  const ours = {
-    hba_file: join(configDirOf(options), 'pg_hba.conf'),
-    ident_file: join(configDirOf(options), 'pg_ident.conf'),
-  };
-  const isOurs = (name: keyof typeof ours): boolean => (parameters.get(name)?.text ?? ours[name]) === ours[name];
-  const names = ['hba_file', 'ident_file'] as const;
-  return {
-    parameters: names.filter((name) => !parameters.has(name)).map((name) => [name, ours[name]] as const),
-    isHbaOurs: isOurs('hba_file'),
-    isIdentOurs: isOurs('ident_file'),
-  };
-}
-
 type TargetIn = <Name extends string>(dir: string, name: Name) => FileTarget & { readonly name: Name };
 
 async function targetIn(options: PostgresOptions): Promise<TargetIn> {
@@ -433,13 +454,13 @@ async function targetIn(options: PostgresOptions): Promise<TargetIn> {
 
 /**
  * Removes recovery settings left by ALTER SYSTEM or `pg_basebackup -R`, which would override the agent's. The same
- * applies to synchronous_standby_names: every clone would inherit it, and none could be promoted. Returns whether there were any.
+ * applies to the `reserved` parameters, which every clone would inherit. With synchronous_standby_names, none could then be promoted.
+ * Returns whether there were any.
  */
-async function stripAutoConf(target: FileTarget, isSyncOurs: boolean, reads: FileReads): Promise<boolean> {
+async function stripAutoConf(target: FileTarget, reserved: readonly string[], reads: FileReads): Promise<boolean> {
   const text = await reads.text(target.path);
   if (text === undefined) return false;
-  const isUnwanted = (name: string): boolean =>
-    isRecoveryParameter(name) || (isSyncOurs && name.toLowerCase() === SYNC_NAMES);
+  const isUnwanted = (name: string): boolean => isRecoveryParameter(name) || reserved.includes(name.toLowerCase());
   const stripped = withoutSettings(text, isUnwanted);
   if (stripped !== text) await writeFileIfChanged(target, stripped);
   return stripped !== text;

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import type { Upstream } from '../../../core/model/local-postgres.ts';
+import { serversOf } from '../../../core/topology/upstream.ts';
 import type { Login } from '../../../system/libpq-defaults.ts';
 import type { PostgresOptions } from '../base/options.ts';
 import { ensureDirectory, writeFileIfChanged } from '../../../system/write-file.ts';
@@ -18,10 +19,11 @@ export async function writePgpass(
 }
 
 export function pgpassText(place: Upstream, username: string, password: string): string {
-  const line = (host: string): string => [host, String(place.port), '*', username, password].map(escapeField).join(':');
+  const line = ({ host, port }: Upstream): string =>
+    [host, String(port), '*', username, password].map(escapeField).join(':');
   // libpq looks up its default socket directory as localhost.
-  const hosts = place.host.startsWith('/') ? [place.host, 'localhost'] : place.host.split(',');
-  return `${hosts.map(line).join('\n')}\n`;
+  const servers = place.host.startsWith('/') ? [place, { ...place, host: 'localhost' }] : serversOf(place);
+  return `${servers.map(line).join('\n')}\n`;
 }
 
 function escapeField(value: string): string {

@@ -1,8 +1,14 @@
 /** The contents of a generated postgresql.conf. */
 
-export interface ConfText {
+/** Values that the agent chooses by itself. */
+export interface OwnParameters {
   /** Written before the include, so that a value from any other source overrides them. */
   readonly defaults?: ConfText['parameters'];
+  /** Written directly after the include. */
+  readonly overrides?: ConfText['parameters'];
+}
+
+export interface ConfText extends OwnParameters {
   /** Included first, so that the generated settings override it. */
   readonly include: string;
   readonly parameters: readonly (readonly [name: string, text: string])[];
@@ -30,10 +36,19 @@ export function isWrittenByUs(text: string): boolean {
 }
 
 export function confText(conf: ConfText): string {
-  const settings = conf.parameters.toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([name, text]) => confLine(name, text));
+  const settings = confLines(conf.parameters.toSorted(([a], [b]) => (a < b ? -1 : 1)));
   const recovery = conf.recoveryLines.length === 0 ? [] : ['', RECOVERY_MARK, ...conf.recoveryLines];
-  const defaults = (conf.defaults ?? []).map(([name, text]) => confLine(name, text));
-  return `${[...BANNER, ...defaults, `include ${quoted(conf.include)}`, '', ...settings, ...recovery].join('\n')}\n`;
+  const head = [
+    ...BANNER,
+    ...confLines(conf.defaults),
+    `include ${quoted(conf.include)}`,
+    ...confLines(conf.overrides),
+  ];
+  return `${[...head, '', ...settings, ...recovery].join('\n')}\n`;
+}
+
+function confLines(parameters: ConfText['parameters'] = []): readonly string[] {
+  return parameters.map(([name, text]) => confLine(name, text));
 }
 
 export function confLine(name: string, text: string): string {

@@ -1,7 +1,10 @@
 import type { FollowTarget } from '../../../core/model/job.ts';
 import type { Upstream } from '../../../core/model/local-postgres.ts';
+import { portText } from '../../../core/topology/upstream.ts';
 import type { Login } from '../../../system/libpq-defaults.ts';
 import { type PostgresOptions, pgpassFileOf } from '../base/options.ts';
+
+const DEFAULT_PORT = 5432;
 
 /** Builds a libpq keyword/value string. It never contains the password, which is read from the pgpass file. */
 export function conninfo(pairs: Readonly<Record<string, string | number | undefined>>): string {
@@ -41,7 +44,8 @@ export function primaryConninfo(options: PostgresOptions, follow: FollowTarget, 
   const pairs = {
     dbname: options.database,
     passfile: replication.password === undefined ? undefined : pgpassFileOf(options),
-    ...follow.upstream,
+    host: follow.upstream.host,
+    port: portText(follow.upstream),
     sslmode: 'prefer',
     sslpassword: replication.sslPassword?.reveal(),
     application_name: follow.remote?.applicationName ?? options.memberName,
@@ -71,7 +75,8 @@ export function sessionAttributes({ upstream }: FollowTarget, majorVersion: numb
 export function upstreamFromConninfo(text: string): Upstream | undefined {
   const pairs = conninfoPairs(text);
   const host = pairs.get('host') ?? pairs.get('hostaddr');
-  return host === undefined ? undefined : { host, port: Number(pairs.get('port') ?? 5432) };
+  const ports = (pairs.get('port') ?? '').split(',').map((port) => Number(port || DEFAULT_PORT));
+  return host === undefined ? undefined : { host, port: ports[0] ?? DEFAULT_PORT, ...(ports.length > 1 && { ports }) };
 }
 
 export function conninfoPairs(text: string): ReadonlyMap<string, string> {

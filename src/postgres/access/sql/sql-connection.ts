@@ -14,6 +14,8 @@ import { hasLoginTriggers, newerTimeouts, NO_EVENT_TRIGGERS, SEARCH_PATH, sessio
 export interface SqlPlace {
   readonly host: string;
   readonly port: number;
+  /** Set if each of several hosts has its own port. */
+  readonly ports?: readonly number[];
   readonly database: string;
   readonly login: Login;
   /**
@@ -257,7 +259,8 @@ async function openPrimary(place: SqlPlace, purpose: string, deadline: Deadline)
 /** As in libpq, the options `port` and `hostaddr` may list a value for each host. */
 function oneOfSeveral(place: SqlPlace, host: string, at: number): SqlPlace {
   const { options } = place.login;
-  const [port = place.port, hostaddr = ''] = ['port', 'hostaddr'].map((name) => options?.[name]?.split(',')[at]);
+  const usual = place.ports?.[at] ?? place.port;
+  const [port = usual, hostaddr = ''] = ['port', 'hostaddr'].map((name) => options?.[name]?.split(',')[at]);
   return { ...place, host, port: Number(port), login: { ...place.login, options: { ...options, hostaddr } } };
 }
 

@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Upstream } from '../../../core/model/local-postgres.ts';
 import { Redacted } from '../../../core/model/redacted.ts';
+import { portText, serversOf } from '../../../core/topology/upstream.ts';
 import { defaultPassword, type Login, withDefaultOptions } from '../../../system/libpq-defaults.ts';
 import { loginConninfo } from '../../access/sql/conninfo.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
@@ -36,12 +37,13 @@ export async function withToolLogin<T>(
   const login = await completeLogin(wanted, options.database);
   const passwords = join(options.stateDir, 'pgpass-tool');
   const service = { path: join(options.stateDir, 'service-tool'), mode: 0o600, owner: options.runAs };
+  const address = { host: upstream.host, port: portText(upstream) };
   const passphrase = login.sslPassword?.reveal();
   try {
     await writePgpass(options, passwords, upstream, login);
     if (passphrase !== undefined) await writeFileIfChanged(service, `[kornak]\nsslpassword=${passphrase}\n`);
     return await work({
-      dsn: loginConninfo(login, { ...upstream, krbsrvname: options.krbsrvname, ...pairs }, binaries.majorVersion),
+      dsn: loginConninfo(login, { ...address, krbsrvname: options.krbsrvname, ...pairs }, binaries.majorVersion),
       env: {
         ...(login.password !== undefined && { PGPASSFILE: passwords }),
         ...(passphrase !== undefined && { PGSERVICEFILE: service.path, PGSERVICE: 'kornak' }),
@@ -58,8 +60,8 @@ async function completeLogin({ login: configured, upstream, pairs }: Wanted, dat
   if (login.password !== undefined) return login;
   // Only pg_rewind needs a database. For the other tools, the password file calls it "replication".
   const databases = [...(pairs?.['dbname'] === undefined ? ['replication'] : []), database];
-  for (const host of upstream.host.split(',')) {
-    const { password } = await defaultPassword({ host, port: upstream.port, databases, username: login.username });
+  for (const { host, port } of serversOf(upstream)) {
+    const { password } = await defaultPassword({ host, port, databases, username: login.username });
     if (password !== undefined) return { ...login, password: new Redacted(password) };
   }
   return login;

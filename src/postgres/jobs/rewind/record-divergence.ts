@@ -8,6 +8,7 @@ import type { FollowTarget, Job, JobFacts } from '../../../core/model/job.ts';
 import type { ControlData } from '../../../core/model/local-postgres.ts';
 import { LSN_ZERO, type Lsn, lsnToText, maxLsn } from '../../../core/model/lsn.ts';
 import { type Divergence, judgeDivergence, type LeaderLine, localEndOf } from '../../../core/recovery/divergence.ts';
+import { serversOf } from '../../../core/topology/upstream.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import {
   archiveDir,
@@ -133,11 +134,10 @@ function sameNumbers(verdict: Divergence, local: readonly HistoryEntry[], upstre
 }
 
 async function upstreamHistory(context: JobContext, from: FollowTarget): Promise<Upstream> {
-  const { host, port } = from.upstream;
   const failures: string[] = [];
-  for (const each of host.split(',')) {
+  for (const server of serversOf(from.upstream)) {
     try {
-      return await historyAt(context, { host: each, port });
+      return await historyAt(context, server);
     } catch (error) {
       failures.push(reasonOf(error));
     }

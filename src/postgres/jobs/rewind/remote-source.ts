@@ -1,5 +1,6 @@
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FollowTarget } from '../../../core/model/job.ts';
+import { serversOf, upstreamText } from '../../../core/topology/upstream.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { JobFailure, Unreached } from '../../access/base/job-failure.ts';
@@ -20,16 +21,15 @@ const NO_ANSWER = /^(ECONN|EHOST|ENET|ETIMEDOUT|57P)/;
  * not publish whether it has had one, so this checks, and requests one if the role is allowed to.
  */
 export async function readyRemote(context: JobContext, from: FollowTarget): Promise<void> {
-  const { host, port } = from.upstream;
   const failures: string[] = [];
   let isUnreached = true;
-  for (const each of host.split(',')) {
-    const place = await rewindPlace(context, { host: each, port });
+  for (const server of serversOf(from.upstream)) {
+    const place = await rewindPlace(context, server);
     try {
       await withConnection(place, 'rewind', context.deadline, (sql) => ready(sql, context.deadline));
       return;
     } catch (error) {
-      failures.push(`${each}:${port}: ${reasonOf(error)}`);
+      failures.push(`${upstreamText(server)}: ${reasonOf(error)}`);
       isUnreached &&= error instanceof SqlFailure && NO_ANSWER.test(error.code ?? '');
     }
   }

@@ -2,6 +2,7 @@
 // would then fail its check, and pg_rewind does not notice that.
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FollowTarget } from '../../../core/model/job.ts';
+import { serversOf } from '../../../core/topology/upstream.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { JobFailure, Unreached } from '../../access/base/job-failure.ts';
 import { atMost } from '../../../system/deadline.ts';
@@ -25,13 +26,11 @@ async function requiresChecksums(context: JobContext, { upstream }: FollowTarget
   const { options } = context;
   const deadline = atMost(context.deadline, ANSWER_MS);
   const answers = await Promise.allSettled(
-    upstream.host
-      .split(',')
-      .map((host) =>
-        withConnection(replicationPlace(options, { host, port: upstream.port }), 'rewind', deadline, (connection) =>
-          connection.value('SHOW data_checksums', 'data_checksums', deadline),
-        ),
+    serversOf(upstream).map((server) =>
+      withConnection(replicationPlace(options, server), 'rewind', deadline, (connection) =>
+        connection.value('SHOW data_checksums', 'data_checksums', deadline),
       ),
+    ),
   );
   const values = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
   if (values.length > 0) return values.some((value) => value !== 'off');

@@ -40,9 +40,10 @@ export async function startStandby(context: JobContext, job: StartStandby): Prom
   await keepBacklog(context, 'standby');
   await context.archive.foreign.beforeStart(control.control, deadline);
   await removeIdlePlaceholders(options.dataDir);
+  const follow = job.keepUpstream === true ? await context.configuration.upstream(job.remoteName) : job.follow;
   const written = await context.configuration.write({
     settings: job.settings,
-    role: { kind: 'standby', follow: job.keepUpstream === true ? await context.configuration.upstream() : job.follow },
+    role: { kind: 'standby', follow },
     minimums: job.needsLockRoom === true ? withLockRoom(control.standbyMinimums) : control.standbyMinimums,
   });
   await startServer(context, written).catch(async (error: unknown) => {

@@ -7,9 +7,11 @@ import type { RoleSettings } from '../../../core/settings/role-settings.ts';
 import type { ServerParameter } from '../../../core/settings/server-parameters.ts';
 import type { Means, TrialLine } from '../../../core/config-change/settings-trial.ts';
 import { directoriesOf, parametersOf } from '../../access/conf/configuration-files.ts';
+import { managedFiles } from '../../access/conf/managed-files.ts';
 import { configDirOf, confNamesOf, type PostgresOptions } from '../../access/base/options.ts';
 import { confLine } from '../../access/conf/postgresql-conf.ts';
 import type { Catalogue } from './catalogue.ts';
+import { REPLACED_BY_HOSTS, withAbsolutePaths } from './hosts-file.ts';
 import { checkHugePages, type ScratchSettings } from './huge-pages.ts';
 import { lockedOut } from './locked-out.ts';
 import { memoryBytes } from '../../access/processes/memory.ts';
@@ -84,7 +86,7 @@ async function trialOf(place: TrialPlace, catalogue: Catalogue | undefined, cand
   const confPath = await putConf(place, candidate);
   const elsewhere = ownAccessFiles(candidate, parameters);
   const hba = 'hba_file' in elsewhere ? [] : accessLines(candidate)[0];
-  const files = { ...(await tlsFiles(place, confPath)), ...elsewhere };
+  const files = { ...(await usedTlsFiles(place, confPath, candidate)), ...elsewhere };
   const buffersBytes = Number((await valueIn(place, confPath, 'shared_buffers')) ?? 0) * BLOCK_BYTES;
   const named = Object.entries({ ...files, ...(await putAccessFiles(place, candidate)) });
   const args = [...named.map(([name, path]) => `--${name}=${path}`), ...isolatingArguments(place)];
@@ -155,7 +157,12 @@ function isHarmless(
     const parameters = [...parametersFor(place, candidate)]
       .filter(([name]) => catalogue?.parameters.get(name)?.context !== 'user' || name.endsWith('_libraries'))
       .map(([name, { text }]) => [name, text]);
-    return JSON.stringify([parameters, accessLines(candidate), candidate.options.customConf]);
+    return JSON.stringify([
+      parameters,
+      accessLines(candidate),
+      hostsLines(place, candidate),
+      candidate.options.customConf,
+    ]);
   };
   return startRelevant(wanted) === startRelevant(former);
 }
@@ -190,14 +197,34 @@ function accessLines({ options, role }: Candidate): readonly [hba: readonly stri
   return [role.pgHba ?? options.pgHba ?? [], role.pgIdent ?? options.pgIdent ?? []];
 }
 
+function hostsLines(place: TrialPlace, candidate: Candidate): readonly string[] | undefined {
+  const { options, role } = candidate;
+  return managedFiles(options, role, parametersFor(place, candidate), place.binaries.majorVersion).hostsLines;
+}
+
+async function usedTlsFiles(
+  place: TrialPlace,
+  confPath: string,
+  candidate: Candidate,
+): Promise<Readonly<Record<string, string>>> {
+  const files = await tlsFiles(place, confPath);
+  if (hostsLines(place, candidate) === undefined || (await valueIn(place, confPath, 'ssl_sni')) !== 'on') return files;
+  return Object.fromEntries(Object.entries(files).filter(([name]) => !REPLACED_BY_HOSTS.includes(name)));
+}
+
+/** Lines that refer to other files are skipped, because those paths are relative to the real file. */
+function selfContained(lines: readonly string[]): readonly string[] {
+  return lines.filter((line) => !/[\s,]@|^\s*include/.test(line));
+}
+
 async function putAccessFiles(place: TrialPlace, candidate: Candidate): Promise<Readonly<Record<string, string>>> {
-  // Lines that refer to other files are skipped, because those paths are relative to the real file.
-  const [hba = [], ident = []] = accessLines(candidate).map((lines) =>
-    lines.filter((line) => !/[\s,]@|^\s*include/.test(line)),
-  );
+  const [hba = [], ident = []] = accessLines(candidate).map(selfContained);
+  const configured = hostsLines(place, candidate);
+  const hosts = configured && selfContained(configured).map((line) => withAbsolutePaths(line, place.options.dataDir));
   return {
     hba_file: await putFile(place, 'pg_hba.conf', [SCRATCH_HBA, ...hba]),
     ident_file: await putFile(place, 'pg_ident.conf', ident),
+    ...(hosts && { hosts_file: await putFile(place, 'pg_hosts.conf', hosts) }),
   };
 }
 

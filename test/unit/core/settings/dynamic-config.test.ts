@@ -45,6 +45,7 @@ describe('an empty document gives the defaults', () => {
       ignoreSlots: [],
       carryLogicalSlots: false,
       slotAwayDelayMs: 70_000,
+      managesStandbySlots: false,
       pauseToleranceMs: 0,
       raw: {},
     });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { decodeDynamicConfig } from '../../../../src/core/settings/dynamic-config.ts';
+import { remoteName } from '../../../../src/core/settings/remote-name.ts';
 import { newRefusals } from '../../../../src/core/config-change/new-refusals.ts';
 
 const read = (section: unknown, more: Record<string, unknown> = {}) =>
@@ -65,6 +66,8 @@ test.each([
     { host: 'a', port: 70_000 },
     'standby_cluster.port: 70000: must be a port between 1 and 65535',
   ],
+  ['more ports than hosts', { host: 'a,b', port: '1,2,3' }, 'standby_cluster.port: 1,2,3: must be one port, or one'],
+  ['an empty port in the list', { host: 'a,b', port: '5432,' }, 'standby_cluster.port: 5432,: must be a port'],
   ['a NUL character', { restore_command: 'a\0b' }, 'standby_cluster.restore_command'],
   [
     'a delay that is not a duration',
@@ -99,4 +102,23 @@ test('a standby cluster turns off synchronous mode, primary_race_backoff and che
     { synchronous_mode: 'quorum', synchronous_mode_strict: true, primary_race_backoff: 9, check_timeline: true },
   );
   expect(config).toMatchObject({ synchronousMode: 'off', primaryRaceBackoffMs: 0, checkTimeline: false });
+});
+
+test('each host may have its own port', () => {
+  const { config, problems } = decodeDynamicConfig({ standby_cluster: { host: 'a, b', port: '5433, 5434' } });
+  expect([config.standbyCluster, problems]).toMatchObject([{ host: 'a,b', port: 5433, ports: [5433, 5434] }, []]);
+});
+
+test.each([
+  [{ host: 'a' }, 'scoped', 'shop/pg1'],
+  [{ host: 'a' }, 'member', 'pg1'],
+  [{ host: 'a', application_name: 'dr' }, 'member', 'dr'],
+  [{ host: 'a', application_name: ['dr'] }, 'scoped', 'shop/pg1'],
+  [{ application_name: 'left over' }, 'scoped', 'shop/pg1'],
+])('%j with the %s name is accepted, and connects as %s', (section, name, expected) => {
+  const { config, rejected } = decodeDynamicConfig({
+    standby_cluster: section,
+    kornak: { standby_application_name: name },
+  });
+  expect([rejected, remoteName(config, 'shop', 'pg1')]).toEqual([false, expected]);
 });

@@ -93,12 +93,19 @@ export function startReadOnly(ctx: Context): Ruling | undefined {
   if (ctx.nowMs < ctx.mem.holdOffMs || ctx.held !== undefined) return undefined;
   if (!isOutage(ctx)) return undefined;
   const keeps = wasStandby(ctx);
+  const remoteName = ctx.config.standbyCluster?.applicationName;
   const how = keeps ? 'with its previous upstream' : 'without an upstream';
   const job = { kind: 'startStandby', follow: undefined, settings: settingsWith(ctx, undefined) } as const;
   return {
     why: `etcd is unreachable; starting PostgreSQL read-only ${how}`,
     level: 'WARNING',
-    steps: [startJob(ctx, keeps ? { ...job, keepUpstream: true } : job, LIMITS.startStandbyMs)],
+    steps: [
+      startJob(
+        ctx,
+        keeps ? { ...job, keepUpstream: true, ...(remoteName && { remoteName }) } : job,
+        LIMITS.startStandbyMs,
+      ),
+    ],
     memory: { role: 'replica', startedFollowing: undefined },
   };
 }
