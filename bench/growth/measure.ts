@@ -2,6 +2,7 @@
 import { MONITORING_PARTS } from './monitoring.ts';
 import { BACKUP_GROWTH_PARTS } from './backups.ts';
 import { RESTORE_REPLAY_PARTS } from './restore-replay.ts';
+import { RESTORE_TABLE_PARTS } from './restore-table.ts';
 import { ROLE_CHANGE_PARTS } from './role-changes.ts';
 import type { GrowthParts, Trial } from './trial.ts';
 import { UPGRADE_PARTS } from './upgrade.ts';
@@ -12,6 +13,7 @@ const PARTS: GrowthParts = {
   ...BACKUP_GROWTH_PARTS,
   ...UPGRADE_PARTS,
   ...RESTORE_REPLAY_PARTS,
+  ...RESTORE_TABLE_PARTS,
 };
 
 export const GROWTH_PARTS = Object.keys(PARTS);

@@ -1,4 +1,4 @@
-// The demo's accident and its repair: back up, drop the writer's table, and restore to the moment before. It runs the commands that
+// The demo's accident and its repair: back up, drop the writers' tables, and restore those as they were just before. It runs the commands that
 // an operator would. Backups are turned on only when they are asked for, so the demo needs no pgBackRest otherwise.
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,11 +13,12 @@ import { SCOPE } from './member-file.ts';
 
 export interface BackupsOptions {
   readonly home: string;
-  /** The tables of all writers. A restore would discard the later rows of any that was not dropped. */
+  /** The tables of all writers. */
   readonly tables: () => readonly string[];
   readonly report: (source: string, text: string) => void;
 }
 
+const DATABASE = 'postgres';
 const ATTEMPTS = 20;
 const RETRY_MS = 500;
 
@@ -25,6 +26,7 @@ export class DemoBackups {
   readonly #options: BackupsOptions;
   #hasBackup = false;
   #droppedAt: string | undefined;
+  #droppedTables: readonly string[] = [];
 
   constructor(options: BackupsOptions) {
     this.#options = options;
@@ -59,7 +61,8 @@ export class DemoBackups {
   /** The lock keeps the writers out, so every acknowledged row is older than the time to restore to. */
   async dropTable(leader: Member): Promise<void> {
     const { tables, report } = this.#options;
-    const table = tables().join(', ');
+    const names = tables();
+    const table = names.join(', ');
     if (this.isTableDropped) return report('demo', 'drop-table: the table is gone already');
     if (!this.#hasBackup) return report('demo', 'drop-table: back up first');
     const client = leader.client(10_000);
@@ -69,6 +72,7 @@ export class DemoBackups {
       const { rows } = await client.query<{ at: string }>('SELECT clock_timestamp()::text AS at');
       await client.query(`DROP TABLE ${table}; COMMIT`);
       this.#droppedAt = rows[0]?.at;
+      this.#droppedTables = names;
       report('you', `drop-table: DROP TABLE ${table}`);
     } catch (error) {
       report('demo', `drop-table: ${String(error)}`);
@@ -79,10 +83,12 @@ export class DemoBackups {
 
   async restoreTable(leader: Member): Promise<void> {
     const at = this.#droppedAt ?? '';
-    this.#options.report('you', `kornakctl restore --to-time "${at}"`);
-    const result = await leader.ctl('restore', '--force', '--to-time', at);
-    if (result.code === 0) this.#droppedAt = undefined;
-    this.#show({ ...result, stdout: /^Restored .*/m.exec(result.stdout)?.[0] ?? '' });
+    const which = [...this.#droppedTables.flatMap((table) => ['--table', table]), '--database', DATABASE];
+    this.#options.report('you', `kornakctl restore ${which.join(' ')} --to-time "${at}"`);
+    const result = await leader.ctl('restore', '--force', ...which, '--to-time', at);
+    if (result.code !== 0) return this.#show(result);
+    this.#droppedAt = undefined;
+    for (const [line] of result.stdout.matchAll(/^Restored .*/gm)) this.#options.report('demo', line);
   }
 
   async #configure(leader: Member): Promise<void> {

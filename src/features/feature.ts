@@ -65,6 +65,9 @@ export interface FeatureMetric {
   readonly samples: readonly { readonly value: number; readonly labels?: Readonly<Record<string, string>> }[];
 }
 
+/** While a feature's directory has the file `leftovers.json`, each new host starts that feature, so that it cleans up after a kill. */
+export const LEFTOVERS = 'leftovers';
+
 /** Repeated work subtracts this from a longer interval that it keeps itself. Jitter would otherwise make it wait for one more run. */
 export const JITTER_MS = 250;
 

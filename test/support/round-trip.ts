@@ -4,7 +4,7 @@ import { type LoginServer, startLoginServer } from './logins/server.ts';
 import { type LoneServer, withQuery } from './lone-server.ts';
 
 const RELATIONS = `select format('%I.%I', nspname, relname) as name, relkind from pg_class c join pg_namespace n on n.oid = relnamespace
-  where c.oid >= 16384 and relkind in ('r', 'm', 'S') and relispopulated order by 1`;
+  where c.oid >= 16384 and strpos($1, relkind::text) > 0 and relispopulated order by 1`;
 /** The table with the most indexes, constraints and triggers. It has no children, because pg_dump --table would not show them. */
 const BUSIEST = `select format('%I.%I', nspname, relname) as value from pg_class c join pg_namespace n on n.oid = relnamespace
   where c.oid >= 16384 and relkind = 'r' and not relhassubclass and not exists (select from pg_depend where objid = c.oid and deptype = 'e')
@@ -32,7 +32,7 @@ export async function startWithDatabase(
 
 /** The entries of pg_dump, without the names that PostgreSQL chooses for NOT NULL. */
 export async function definitionsOf(
-  server: LoneServer,
+  server: Pick<LoneServer, 'run'>,
   database: string,
   ...options: readonly string[]
 ): Promise<readonly string[]> {
@@ -56,14 +56,18 @@ function withoutRepairs(definitions: readonly string[], notes: readonly string[]
   return definitions.map((entry) => (isRepaired(entry) ? entry.replace(/ +SET search_path TO .*\n/, '') : entry));
 }
 
-/** A checksum of each table and materialized view, and the state of each sequence. */
-function rowsOf({ target }: LoneServer, database: string): Promise<Readonly<Record<string, unknown>>> {
+/** A checksum of each table and materialized view, and the state of each sequence. `kinds` has their letters in pg_class. */
+export function rowsOf(
+  { target }: Pick<LoneServer, 'target'>,
+  database: string,
+  kinds = 'rmS',
+): Promise<Readonly<Record<string, unknown>>> {
   return withQuery({ ...target, database }, async (query) => {
     await query('set timezone = UTC; set datestyle = ISO');
     const rows: Record<string, unknown> = {
       large: await query('select oid, md5(lo_get(oid)) from pg_largeobject_metadata order by 1'),
     };
-    for (const { name, relkind } of await query(RELATIONS)) {
+    for (const { name, relkind } of await query(RELATIONS, [kinds])) {
       const columns =
         relkind === 'S'
           ? 'last_value, is_called'

@@ -11,6 +11,7 @@ const OPERATION_KINDS = [
   'restore',
   'undo',
   'inspect',
+  'table restore',
   'remote restore',
   'dump',
   'dump restore',
@@ -43,7 +44,7 @@ const CLUSTER_CHANGES: Kinds = [...RESTORES, 'rolling restart', 'rotation', 'set
 
 /** No kind on the left runs together with a kind on the right, whichever starts first. */
 const EXCLUSIONS: readonly (readonly [Kinds, Kinds])[] = [
-  [['expire'], [...RESTORES, 'inspect', 'remote restore', 'drill', 'clone']],
+  [['expire'], [...RESTORES, 'inspect', 'table restore', 'remote restore', 'drill', 'clone']],
   [REPOSITORY_JOBS, REPOSITORY_JOBS],
   [CLUSTER_CHANGES, CLUSTER_CHANGES],
   [['switchover'], ['switchover', 'rolling restart', 'rotation', 'upgrade']],
@@ -54,6 +55,7 @@ const EXCLUSIONS: readonly (readonly [Kinds, Kinds])[] = [
   [['host update'], ['host update', 'fire drill', 'upgrade', 'cluster switchover']],
   [['dump'], ['dump']],
   [['dump restore'], ['dump restore']],
+  [['table restore'], ['table restore', 'fire drill']],
 ];
 
 /** They also restart or reconfigure members, so they do not start while a node's update is running. One that has stopped allows them. */

@@ -116,6 +116,36 @@ export const DUMP_ERRORS = {
     message: '{what} may or may not have been restored: {detail}',
     hint: 'look at it with "kornakctl psql" before you use it or repeat the command; it has either all of the restored data or none',
   }),
+  noTableAtTarget: defineError({
+    code: 'KN0328',
+    message: 'at {target}, there was no {what}',
+    hint: 'nothing was changed; if it was already dropped then, choose an earlier target; write a table outside the schema public as SCHEMA.TABLE',
+  }),
+  tablesFailed: defineError({
+    code: 'KN0329',
+    message: 'could not restore the tables: {detail}',
+    hint: 'nothing was changed; fix the cause, and run the command again; add --table for another dropped table that the message names, or --exclude-object for a view or key that no longer fits; --as restores only the rows, under another name',
+  }),
+  keysNotValid: defineError({
+    code: 'KN0330',
+    message: '{outcome}, but could not validate these foreign keys or attach these partitions:{objects}',
+    hint: 'the tables are restored, so do not repeat the command; correct or delete the rows that violate each key, and run these statements in that database',
+  }),
+  noSchema: defineError({
+    code: 'KN0331',
+    message: 'database "{database}" has no schema "{name}"',
+    hint: 'check the name; if the schema was dropped, first create it, and the types and functions that the table needs',
+  }),
+  noSpaceForTables: defineError({
+    code: 'KN0332',
+    message: 'the tables need about {needed} in {dir}, but only {free} is free beside the temporary copy',
+    hint: 'nothing was changed; free some space, restore fewer tables at once, or choose a member with a larger disk with --member',
+  }),
+  ownerGone: defineError({
+    code: 'KN0333',
+    message: 'role "{role}" owned a table or a view at the target, but has been dropped since',
+    hint: 'nothing was changed; create a role with that name, which needs no login, and run the command again',
+  }),
   notExcludable: defineError({
     code: 'KN0325',
     message: 'cannot exclude {name}: {reason}',

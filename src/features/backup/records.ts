@@ -69,7 +69,10 @@ export type RepositoryState = Records['state'];
 
 export const RECORD_VERSION = 1;
 
-export function recordAt<Key extends keyof Records>(keys: FeatureKeys, key: Key): Records[Key] | undefined {
+export function recordAt<Key extends keyof Records>(
+  keys: Pick<FeatureKeys, 'get'>,
+  key: Key,
+): Records[Key] | undefined {
   const value = keys.get(key)?.value;
   return value?.['version'] === RECORD_VERSION ? (value as unknown as Records[Key]) : undefined;
 }

@@ -15,6 +15,8 @@ export interface Link {
 
 /** The label of the copy that `restore --inspect` opens. */
 export const INSPECT_LABEL = 'inspect';
+/** The label of the copy that `restore --table` takes its tables from. */
+export const TABLES_LABEL = 'tables';
 
 /** The label of the old files that an upgrade to this major version leaves until it is finished. */
 export function beforeUpgradeLabel(major: number): string {

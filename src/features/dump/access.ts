@@ -47,7 +47,7 @@ export const DATABASE_GRANTS = jsonRows(`SELECT pg_get_userbyid(nullif(grantee, 
   FROM aclexplode(coalesce(datacl, acldefault('d', datdba)))`);
 export const SYSTEM_ID = 'SELECT system_identifier::text AS id FROM pg_control_system()';
 
-const DATABASES = `SELECT oid::text, datname AS name, pg_get_userbyid(datdba) AS owner, ${DATABASE_GRANTS} AS grants, datconnlimit AS "connectionLimit",
+export const LIVE_DATABASES = `SELECT oid::text, datname AS name, pg_get_userbyid(datdba) AS owner, ${DATABASE_GRANTS} AS grants, datconnlimit AS "connectionLimit",
     ARRAY(SELECT DISTINCT pg_get_userbyid(refobjid) FROM pg_shdepend WHERE dbid = d.oid AND deptype = 'o') AS "objectOwners"
   FROM pg_database d WHERE datconnlimit <> -2 AND (datname = $1 OR oid::text = $2)`;
 
@@ -77,7 +77,7 @@ export async function readAccess(
   const { name, owner, grants } = stored.dumped;
   if (!isOwn) return { ...foreign, owner, grants, coOwners: coOwnersOf(catalog, owner, groupName(name, 'owner')) };
   const dumped = stored.dump.system_id === id ? stored.dumped : { ...stored.dumped, oid: undefined };
-  const databases = await selectRows<LiveDatabase>(query, DATABASES, [name, dumped.oid ?? null]);
+  const databases = await selectRows<LiveDatabase>(query, LIVE_DATABASES, [name, dumped.oid ?? null]);
   const memberships = membershipsIn(stored.roles);
   const createsRoles = request.roles === true;
   return { catalog, isOwn, isGuess, ...successionOf({ dumped, memberships, catalog, databases, createsRoles }) };

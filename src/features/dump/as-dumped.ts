@@ -32,12 +32,15 @@ export interface Job extends Restore {
 const SUPERUSER_ONLY = /^(EVENT TRIGGER|FOREIGN DATA WRAPPER) /;
 
 export function superuserClient(
-  { tools, dump }: Job,
+  { tools, dump }: Pick<Job, 'tools' | 'dump'>,
   database: string,
   more: Readonly<Record<string, string>> = {},
 ): Client {
-  const monetary = dump.settings.monetary ?? dump.server.monetary;
-  return tools.client(database, { ...loadSettings(dump.server.version), lc_monetary: monetary, ...more });
+  return tools.client(database, { ...loadSettings(dump.server.version), lc_monetary: monetaryOf(dump), ...more });
+}
+
+export function monetaryOf({ settings, server }: OpenDump): string {
+  return settings.monetary ?? server.monetary;
 }
 
 /** Everything in an archive except pg_cron and PgBouncer's lookup function. */

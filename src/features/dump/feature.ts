@@ -4,22 +4,29 @@ import {
   type StartedOperation,
   type Work,
 } from '../../client/record/operation.ts';
+import { namesText } from '../../core/basics/first-few.ts';
 import { reasonOf } from '../../core/basics/thrown.ts';
-import { operationText } from '../../core/operations/record.ts';
+import { type OperationRecord, operationText } from '../../core/operations/record.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
 import type { Problem } from '../../errors/problem.ts';
 import { DUMP_ERRORS } from '../../errors/features/dump.ts';
 import { OPERATION_ERRORS } from '../../errors/operations.ts';
 import { Refusal } from '../../system/refusal.ts';
+import { QUEUE_MS } from '../copies/instance.ts';
 import type { Feature, FeatureMetric } from '../feature.ts';
 import { LAST_DUMP_KEY, type LastDump, lastDumpIn } from '../health/facts/last-dump.ts';
 import { metric } from '../metrics.ts';
 import { accepted, ok, refused } from '../reply.ts';
+import { TABLES_API } from '../restore/api.ts';
+import { targetText } from '../restore/request.ts';
+import { TABLES_REQUEST } from '../restore/tables.ts';
 import { routesOf } from '../route.ts';
 import { isScheduleDeferred, nextRun, runIfDue } from '../schedule.ts';
 import { DUMP_API } from './api.ts';
 import { createDump } from './create.ts';
 import { directoryOf, listDumps } from './directory.ts';
+import { planTables } from './earlier/plan.ts';
+import { removeLeftovers, restoreTables } from './earlier/restore-tables.ts';
 import { DUMP_REQUEST, RESTORE_REQUEST } from './request.ts';
 import { restoreDump } from './restore.ts';
 import type { Dump, DumpStatus } from './status.ts';
@@ -63,9 +70,34 @@ export const dumpFeature: Feature<'dump', Context> = {
         return accepted(started.record());
       },
     }),
+    route({
+      ...TABLES_API.plan,
+      doc: 'Plan a restore of `tables` in `database` without changing anything. `source` has the target, as for /kornak/restore/plan.',
+      body: TABLES_REQUEST,
+      async handle({ body }, context) {
+        await context.operations.check({ kind: 'table restore' }).catch((error: unknown) => {
+          if (!(error instanceof OperationConflict) || !isExpiry(error.blocker)) throw error;
+        });
+        return ok(await planTables(context, body));
+      },
+    }),
+    route({
+      ...TABLES_API.start,
+      doc: 'Restore tables from a backup while the cluster keeps running, with the same body as for a plan. Returns a task.',
+      body: TABLES_REQUEST,
+      async handle({ body, caller }, context) {
+        const detail = `${namesText(body.tables.map(({ name }) => name))} to ${targetText(body.source.target)}`;
+        const started = await context.operations.start(
+          { kind: 'table restore', requestedBy: caller, detail, waitMs: QUEUE_MS, waitsFor: isExpiry },
+          (task) => restoreTables(context, body, task),
+        );
+        return accepted(started.record());
+      },
+    }),
   ],
   metrics: metricsOf,
   start(context) {
+    void removeLeftovers(context);
     context.repeat(CHECK_MS, async () => {
       if (isScheduleDeferred(context)) return;
       const { path, cron, timeZone } = context.settings();
@@ -76,6 +108,10 @@ export const dumpFeature: Feature<'dump', Context> = {
     return context;
   },
 };
+
+function isExpiry({ kind }: OperationRecord): boolean {
+  return kind === 'expire';
+}
 
 /** Others may start once its record has expired, and would delete its unfinished work. So it stops if it loses etcd. */
 async function start(context: Context, request: OperationRequest, work: Work): Promise<StartedOperation> {

@@ -58,7 +58,7 @@ const READS_LARGE_OBJECT = /\b(lo_get|lo_open|pg_largeobject)/i;
 
 export async function openDump(
   target: LoadTarget,
-  { format, path, stored }: Source,
+  { format, path, stored }: Pick<Source, 'format' | 'path'> & { readonly stored?: { readonly roles: string } },
   excluded: readonly string[] = [],
 ): Promise<OpenDump> {
   if (format !== 'custom' && excluded.length > 0)

@@ -12,12 +12,10 @@ export function restoredName(original: string, at: Date): string {
 }
 
 /** The name that `--as` gives to a table of this schema. */
-export function newTableName(as: string, schema: string): string {
-  const { schema: written = schema, name } = splitTableName(as);
+export function newTableName(as: string, schema: string, invalid = usageError): string {
+  const { schema: written = schema, name } = splitTableName(as, invalid);
   if (written === schema || written.toLowerCase() === schema) return name;
-  throw usageError(
-    `the table can only be restored into its own schema, ${schema}; move it afterwards with ALTER TABLE`,
-  );
+  throw invalid(`the table can only be restored into its own schema, ${schema}; move it afterwards with ALTER TABLE`);
 }
 
 /** A file name for any database name. The index keeps it unique. */

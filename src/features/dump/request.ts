@@ -46,7 +46,7 @@ export const RESTORE_REQUEST = RESTORE_FIELDS.superRefine((request, issues) => {
 });
 
 /** PostgreSQL would silently shorten a longer name. */
-const NAME_BYTES_MAX = 63;
+export const NAME_BYTES_MAX = 63;
 const NOT_A_TABLE = 'is not a table name; put a name with dots or quotes in SQL quotes';
 
 const NAME_PART = '"(?:[^"]|"")+"|[^".]+';
@@ -63,9 +63,12 @@ export function withPlainName(request: DumpRestoreRequest): DumpRestoreRequest {
 }
 
 /** Splits the new name of a table, and removes SQL quotes. Unquoted text keeps its case. */
-export function splitTableName(text: string): { readonly schema: string | undefined; readonly name: string } {
+export function splitTableName(
+  text: string,
+  invalid = usageError,
+): { readonly schema: string | undefined; readonly name: string } {
   const [, schema, name] = TABLE_NAME.exec(text) ?? [];
-  if (name === undefined) throw usageError(`${text} ${NOT_A_TABLE}`);
+  if (name === undefined) throw invalid(`${text} ${NOT_A_TABLE}`);
   return { schema: schema && unquoted(schema), name: unquoted(name) };
 }
 

@@ -31,7 +31,7 @@ export interface Succession {
 
 interface Facts {
   /** Without `oid` if an upgrade may have changed it. */
-  readonly dumped: DumpedDatabase;
+  readonly dumped: Pick<DumpedDatabase, 'name' | 'owner' | 'oid' | 'grants'>;
   readonly memberships: readonly Membership[];
   readonly catalog: Catalog;
   readonly databases: readonly LiveDatabase[];
@@ -114,7 +114,7 @@ function heirOf({ dumped: { owner }, catalog }: Facts, group: string | undefined
 /** A database that was created again is open to PUBLIC by default, which is nobody's decision. */
 function currentGrants(
   { oid, grants }: LiveDatabase,
-  dumped: DumpedDatabase,
+  dumped: Facts['dumped'],
   hasGroup: boolean,
 ): readonly DatabaseGrant[] {
   const wasPublic = (privilege: string): boolean =>

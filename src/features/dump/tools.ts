@@ -40,7 +40,7 @@ export interface Tools {
 }
 
 interface Job {
-  readonly activity: 'creation' | 'restore';
+  readonly activity: 'creation' | 'restore' | 'tables' | 'plan';
   readonly signal: AbortSignal;
   /** The directories whose disks the programs fill. */
   readonly fills: readonly string[];

@@ -13,8 +13,9 @@ import { readCrashes } from '../../postgres/observe/health/crash-record.ts';
 import { AuditTrail } from '../../store/audit-trail.ts';
 import type { EtcdStore } from '../../store/etcd-store.ts';
 import { PROCESS_CLOCK } from '../../system/process-clock.ts';
+import { exists } from '../../system/write-file.ts';
 import type { CrashBreaker } from '../background-work.ts';
-import type { ClusterState, LocalMember } from '../feature.ts';
+import { type ClusterState, LEFTOVERS, type LocalMember } from '../feature.ts';
 import type { Registry } from '../registry.ts';
 import { refused } from '../reply.ts';
 import { ClusterFeed } from './cluster-feed.ts';
@@ -52,6 +53,7 @@ export class Host {
   readonly #slots = new Map<string, FeatureSlot>();
   readonly #ready: Promise<void>;
   #reconciler: NodeJS.Timeout | undefined;
+  #isConfigured = false;
   #isStopped = false;
 
   constructor(options: HostOptions) {
@@ -102,6 +104,8 @@ export class Host {
   configure(sources: FeatureSources): void {
     for (const slot of this.#slots.values()) slot.configure(sources);
     void this.#ready.then(() => this.#reconcile());
+    if (!this.#isConfigured) void this.#ready.then(() => this.#startWithLeftovers());
+    this.#isConfigured = true;
   }
 
   changed(): void {
@@ -139,6 +143,15 @@ export class Host {
     clearTimeout(this.#reconciler);
     await Promise.all([...this.#slots.values()].map((slot) => slot.stop()));
     this.#feed.stop();
+  }
+
+  /** A slot logs its own failure to start. */
+  async #startWithLeftovers(): Promise<void> {
+    const start = async ([name, slot]: [string, FeatureSlot]): Promise<void> => {
+      const hasLeftovers = await exists(`${this.#options.stateDir}/features/${name}/${LEFTOVERS}.json`);
+      if (hasLeftovers && !this.#isStopped) await slot.ensureStarted();
+    };
+    await Promise.allSettled([...this.#slots].map(start));
   }
 
   #reconcile(): void {

@@ -4,19 +4,27 @@ import { PLAN_OPTIONS, repeated } from '../../ctl/shared-options.ts';
 
 export const restoreCommand = command('restore [cluster]', {
   group: 'Back up and restore',
-  summary: 'Go back to a point in time, such as before a DROP TABLE',
-  description: 'Restore the cluster to a point in time, or open that point in time for inspection',
+  summary: 'Bring back a table, or the whole cluster, from an earlier time',
+  description: 'Restore tables or the whole cluster to a point in time, or open that point in time for inspection',
   caution: {
-    loss: `A restore stops the cluster, and discards every commit after the target. To recover one table while the
-      cluster runs, use --inspect instead. ${TAKEN_ARCHIVE}`,
+    loss: `Without --table or --inspect, a restore stops the cluster, and discards every commit after the
+      target. ${TAKEN_ARCHIVE}`,
     wayBack: `--undo brings the old data back, and discards the commits made since the restore. After --overwrite
       there is no old copy: restore again from the backups, with --timeline for a later target.`,
   },
-  examples: ['--to-time "10 minutes ago" --inspect', '--to-time "yesterday 17:30" --dry-run', '--undo'],
+  examples: [
+    '--table orders --database shop --to-time "10 minutes ago"',
+    '--to-time "yesterday 17:30" --dry-run',
+    '--undo',
+  ],
   similar: ['recover', 'setup recover', 'dump restore'],
   page: 'docs/backup/restore.md',
   placement: 'changes',
   options: {
+    '--table <name>': repeated('bring back only this table, such as public.orders, while the cluster keeps running'),
+    '--database <name>': 'with --table: the database that had the table',
+    '--as <name>': repeated('with --table: name of the copy beside the table, instead of NAME_restored_TIME'),
+    '--exclude-object <name>': repeated('with --table: leave out this view or key, such as "view public.totals"'),
     '--to-time <time>': 'target time, such as "2024-01-16 12:00:00", ISO 8601, or "10 minutes ago"',
     '--to-lsn <lsn>': 'target WAL position',
     '--to-name <name>': 'target restore point, as created by pg_create_restore_point',
@@ -35,7 +43,7 @@ export const restoreCommand = command('restore [cluster]', {
     '--from-basebackup <dir>': { help: 'restore a backup made with pg_basebackup', path: 'onMember' },
     '--wal-archive <dir>': { help: 'directory with the WAL for --from-basebackup', path: 'onMember' },
     '-m, --member <name>':
-      'member that restores the data and becomes the leader; for an inspection, the member with the copy',
+      'member that restores the data and becomes the leader; with --inspect or --table, the member with the copy',
     '--overwrite <member>': 'restore on this replica and delete its data first, if no disk has room for a second copy',
     '--revive <role>': repeated('give this role the login, password and access that it had at the target'),
     '--inspect': 'open the restored copy read-only on another port, and leave the cluster alone',

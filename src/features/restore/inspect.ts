@@ -10,17 +10,17 @@ import { bindBriefly } from '../../system/tcp-probe.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';
 import { memberAccessRules } from '../copies/access-rules.ts';
 import type { CopyServer } from '../copies/copy-server.ts';
-import { INSPECT_LABEL } from '../copies/places.ts';
 import { invalidDatabaseNotes } from './copy/invalid-databases.ts';
-import { discardCopy, type Preparation, prepareCopy } from './copy/prepare.ts';
+import type { Preparation } from './copy/prepare.ts';
 import { awaitOpen, openWithLibraries, promote } from './copy/promote.ts';
 import { librariesFor, type Parameters } from '../copies/server-settings.ts';
 import type { Instance } from '../copies/instance.ts';
-import { type CopyState, readRecord, writeRecord } from './records.ts';
+import { readRecord, writeRecord } from './records.ts';
 import { type RestoreRequest, targetText } from './request.ts';
 import type { Inspection } from './status.ts';
 import { readCurrentLogins, readMemberTls } from './inspection-access.ts';
-import { instanceIn, removeScratch, whereItFits } from './inspection-place.ts';
+import { whereItFits } from './inspection-place.ts';
+import { prepareSideCopy, removeSideCopy } from './side-copy.ts';
 
 const LOOPBACK = '127.0.0.1';
 
@@ -59,12 +59,7 @@ async function openCopy(
   { port, progress }: Required<Pick<Preparation, 'port' | 'progress'>>,
 ): Promise<Inspection> {
   const { context, member, scratchDir } = local;
-  let state: CopyState = { label: INSPECT_LABEL, request, tablespaces: [], missed: [] };
-  const update = (change: Partial<CopyState>): Promise<void> => {
-    state = { ...state, ...change };
-    return writeRecord(local, 'inspection', { ...state, scratchDir });
-  };
-  const { server, stopped } = await prepareCopy(local, { state: () => state, update, progress, port });
+  const { server, stopped, state } = await prepareSideCopy(local, 'inspection', request, { progress, port });
   progress({ phase: 'opening the copy' });
   const notes = await invalidDatabaseNotes(server);
   const { statements, admitsUsers } = await readCurrentLogins(local);
@@ -127,11 +122,6 @@ async function reopenReadOnly(
 }
 
 /** Returns false if there was no copy. */
-export async function endInspection(local: Instance): Promise<boolean> {
-  const state = await readRecord(local, 'inspection');
-  if (state === undefined) return false;
-  await discardCopy(instanceIn(local, state.scratchDir), state);
-  if (state.scratchDir !== undefined) await removeScratch(state.scratchDir);
-  await writeRecord(local, 'inspection', undefined);
-  return true;
+export function endInspection(local: Instance): Promise<boolean> {
+  return removeSideCopy(local, 'inspection');
 }

@@ -14,8 +14,8 @@ export function instanceIn(local: Instance, scratchDir: string | undefined): Ins
   return scratchDir === undefined ? local : { ...local, scratchDir, dataDir: join(scratchDir, 'data') };
 }
 
-/** Repeats the work on the other volume if it is refused for lack of space. */
-export async function whereItFits<T>(local: Instance, work: (placed: Instance) => Promise<T>): Promise<T> {
+/** Repeats the work on the other volume if it is refused for lack of space. `suffix` keeps two copies of one member apart there. */
+export async function whereItFits<T>(local: Instance, work: (placed: Instance) => Promise<T>, suffix = ''): Promise<T> {
   const { context } = local;
   try {
     return await work(local);
@@ -23,7 +23,7 @@ export async function whereItFits<T>(local: Instance, work: (placed: Instance) =
     if (!(error instanceof Refusal) || error.problem.code !== BACKUP_ERRORS.noSpace.code) throw error;
     const { directory } = settingsFor(context.sources()).drill;
     if (directory === undefined) throw error;
-    const name = `${PREFIX}${encodeURIComponent(context.scope)}-${encodeURIComponent(context.name)}`;
+    const name = `${PREFIX}${encodeURIComponent(context.scope)}-${encodeURIComponent(context.name)}${suffix}`;
     return work(instanceIn(local, join(realPath(directory), name)));
   }
 }

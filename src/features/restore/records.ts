@@ -13,6 +13,7 @@ import type { Problem } from '../../errors/problem.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { type Contents, type StoredFile, storedFile } from '../../system/stored-file.ts';
 import type { Instance } from '../copies/instance.ts';
+import { LEFTOVERS } from '../feature.ts';
 import type { ArchiveMove } from './archive-move.ts';
 import type { RestoreRequest } from './request.ts';
 import { type Inspection, LAST_SWITCH, type LastSwitch } from './status.ts';
@@ -97,6 +98,8 @@ interface Records {
   /** The /config in a backup that was restored into an empty cluster. Setup reads it. */
   readonly original: { readonly config: JsonRecord };
   readonly inspection: z.output<typeof INSPECTED>;
+  /** The copy that tables are restored from. The host starts a feature that has this file. */
+  readonly [LEFTOVERS]: z.output<typeof INSPECTED>;
 }
 
 /** Only the journal says which directory holds the member's data during an exchange, so nothing may replace an unreadable one. */
@@ -105,6 +108,7 @@ export const RESTORE_FILES: { readonly [Name in keyof Records]: StoredFile<Recor
   last: storedFile({ version: 1, schema: LAST_SWITCH, ifUnreadable: 'ignore' }),
   original: storedFile({ version: 1, schema: z.object({ config: part<JsonRecord>() }), ifUnreadable: 'ignore' }),
   inspection: storedFile({ version: 1, schema: INSPECTED, ifUnreadable: 'ignore' }),
+  [LEFTOVERS]: storedFile({ version: 1, schema: INSPECTED, ifUnreadable: 'ignore' }),
 };
 
 type Place = Pick<Instance, 'context' | 'member'>;

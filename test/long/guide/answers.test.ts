@@ -14,7 +14,10 @@ const ORDERS = String.raw`
   CREATE TABLE orders (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, customer_id int, total int, note text);
   INSERT INTO orders (customer_id, total, note)
     SELECT n % 10, n, (ARRAY[NULL, '', E'é\t"\n\\.\n'])[n % 3 + 1] FROM generate_series(1, 1000) n`;
-const DIGEST = `SELECT md5(string_agg(orders::text, '' ORDER BY id)) FROM orders WHERE id <= 1000`;
+const COUPONS = `CREATE TABLE coupons (id serial PRIMARY KEY); INSERT INTO coupons SELECT FROM generate_series(1, 50);
+  ALTER TABLE orders ADD coupon_id int REFERENCES coupons;
+  CREATE VIEW coupon_use AS SELECT c.id FROM coupons c JOIN orders ON coupon_id = c.id`;
+const DIGEST = `SELECT md5(string_agg((id, customer_id, total, note)::text, '' ORDER BY id)) FROM orders WHERE id <= 1000`;
 const REMOTE = 'kornakctl -c cluster.yml';
 const UNDO = 'backup/undo-a-mistake.md';
 const WAIT = { timeout: 30_000, interval: 500 };
@@ -24,7 +27,6 @@ describe.skipIf(machinesMissing() !== undefined)("the manual's answers", { timeo
   let client: Client;
   let digest: string;
   let version: string;
-  let opened: string;
 
   /** Runs a page, or its section with this heading. `edit` fills in what a reader would. Returns the output. */
   async function follow(page: string, heading?: string, edit = (text: string) => text): Promise<string> {
@@ -87,26 +89,31 @@ describe.skipIf(machinesMissing() !== undefined)("the manual's answers", { timeo
     await client.sql('INSERT INTO orders (customer_id) VALUES (7)');
     const withXid = (text: string): string => text.replaceAll('7421', xid);
     await follow(UNDO, 'Find the transaction', withXid);
-    opened = await follow(UNDO, 'Open a copy', withXid);
+    await lab.node(1).run(`kornakctl restore --inspect --to-xid ${xid} --exclusive`);
     expect(await errorOn(2, '--inspection')).toMatch(/KN2055.*pg1/);
-    await follow(UNDO, 'Save the rows');
-    await follow(UNDO, 'Get rows back after a DELETE');
+    await lab.node(1).run('kornakctl restore --end-inspection');
+    await follow(UNDO, 'Open a copy', withXid);
+    await follow(UNDO, 'Get rows back after a DELETE', withXid);
     expect(await client.sql(`${DIGEST}; SELECT count(*) FROM orders`)).toBe(`${digest}\n1001`);
   });
 
   it("gets values back after an UPDATE, from the operator's machine", async () => {
     await client.sql('UPDATE orders SET total = 0 WHERE customer_id = 7');
-    await follow(UNDO, 'Save the rows', fromOperator);
     await follow(UNDO, 'Get values back after an UPDATE', fromOperator);
+    await follow(UNDO, 'Remove the copy', fromOperator);
     expect(await client.sql(DIGEST)).toBe(digest);
   });
 
-  it('gets a dropped table back, with its owner and sequence', async () => {
-    await client.sql('DROP TABLE orders');
-    const socketDir = /psql -h (\S+)/.exec(opened)?.[1] ?? '';
-    await follow(UNDO, 'Get a table back after a DROP TABLE', (text) => text.replaceAll('SOCKET_DIR', socketDir));
-    expect(await client.sql(`INSERT INTO orders DEFAULT VALUES RETURNING id > 1001; ${DIGEST}`)).toBe(`t\n${digest}`);
-    expect(await follow(UNDO, 'Remove the copy')).toContain('Removed the copy on pg1');
+  it("gets a dropped table back, from the operator's machine", async () => {
+    await client.sql(COUPONS);
+    const time = await client.sql('SELECT clock_timestamp()');
+    await client.sql('DROP TABLE coupons CASCADE');
+    await follow(UNDO, 'Get a table back after a DROP TABLE', (text) =>
+      fromOperator(text).replace('10 minutes ago', time),
+    );
+    expect(
+      await client.sql('INSERT INTO coupons DEFAULT VALUES RETURNING id; SELECT count(*) FROM coupon_use'),
+    ).toMatch(/^100\d{3}\n0$/);
   });
 
   it('explains a conflict with recovery, and gives queries more time', async () => {

@@ -6,7 +6,7 @@ test.skipIf(!HAS_PGBACKREST)('the demo backs up, drops its table and restores it
   const demo = new DemoRig();
   const { code, text } = await demo.run('--members', '2', '--script', 'drop-table; back-up; drop-table; restore; quit');
   expect(code, text).toBe(0);
-  expect(text).toMatch(/back up first[^]*DROP TABLE[^]*Restored demo/);
+  expect(text).toMatch(/back up first[^]*DROP TABLE[^]*restore --table [^]*Restored public\./);
   expect(lastLine(text)).toMatch(/recovered=yes .*lost=0/);
   expect(demo.leftProcesses()).toEqual([]);
 });

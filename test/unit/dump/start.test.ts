@@ -30,7 +30,7 @@ async function member() {
     operations: link.operations,
     watched: () => operationsOf([...rig.store.keys.values()], rig.keys),
   });
-  const context = { operations, scope: 'shop', settings: () => ({ path: '/dumps' }), publish: vi.fn() };
+  const context = { operations, dir, scope: 'shop', settings: () => ({ path: '/dumps' }), publish: vi.fn() };
   const post = async (path: string, body: object = {}) => {
     const found = matchRoute(dumpFeature.routes, { feature: 'dump', method: 'POST', path, body, query: {} });
     return found?.route.handle(found.request, context);

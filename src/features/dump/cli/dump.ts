@@ -8,7 +8,7 @@ import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { awaitTask, callFeature, isUnsupported } from '../../../client/feature-client.ts';
 import type { TaskRecord } from '../../../core/model/task.ts';
 import { sizeText } from '../../../core/model/units.ts';
-import { followTask, withInterruptNotice } from '../../../ctl/follow-task.ts';
+import { followTask, taskCommands, withInterruptNotice } from '../../../ctl/follow-task.ts';
 import { rowsFormat } from '../../../ctl/output/format.ts';
 import { localSeconds } from '../../../ctl/output/local-time.ts';
 import { prettyTable } from '../../../ctl/output/pretty-table.ts';
@@ -16,7 +16,6 @@ import { printedFields } from '../../../ctl/output/print-rows.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { DUMP_ERRORS } from '../../../errors/features/dump.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { shellCommand } from '../../../system/shell-quote.ts';
 import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
 import { ADMIN_API } from '../../admin/api.ts';
 import { getAdmin } from '../../admin/cli/admin-client.ts';
@@ -194,11 +193,9 @@ async function runRestore(named: string | undefined, flags: RestoreFlags, sessio
   return print(session, flags, result, restoredText(result));
 }
 
-function interruptNotice({ id }: TaskRecord, request: DumpRestoreRequest, cluster: string | undefined): string {
-  const command = (action: string): string =>
-    shellCommand('kornakctl', 'operations', action, id, ...(cluster === undefined ? [] : ['--cluster', cluster]));
+function interruptNotice(task: TaskRecord, request: DumpRestoreRequest, cluster: string | undefined): string {
   const effect = request.replace === true ? `, and will drop the earlier copy "${withPlainName(request).as}"` : '';
-  return `The restore goes on${effect}.\nTo cancel it: ${command('cancel')}\nTo see its result: ${command('follow')}`;
+  return `The restore goes on${effect}.\n${taskCommands(task, cluster)}`;
 }
 
 /** A warning gets a line of its own, because the progress line does not stay. */

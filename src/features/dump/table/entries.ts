@@ -31,15 +31,24 @@ const EVALUATED = /^(TABLE|INDEX|STATISTICS|(CHECK )?CONSTRAINT)$/;
 const OBJECT_COLUMN = / reg(class|type|proc|oper|namespace|config|dictionary|collation)/;
 
 /** The name is read as in SQL, or else literally. Without a schema, it is in `public`. */
-export function findTable(entries: Entries, wanted: string): ArchiveEntry | undefined {
-  const spellings = ({ schema, name }: ArchiveEntry): readonly string[] =>
+export function findNamed<Table extends Pick<ArchiveEntry, 'schema' | 'name'>>(
+  tables: readonly Table[],
+  wanted: string,
+): Table | undefined {
+  const spellings = ({ schema, name }: Table): readonly string[] =>
     [`${schema}.`, `${identifier(schema)}.`, ...(schema === 'public' ? [''] : [])].flatMap((prefix) => [
       prefix + name,
       prefix + identifier(name),
     ]);
-  const spelled = (text: string): ArchiveEntry | undefined =>
-    entries.find((entry) => entry.type === 'TABLE' && spellings(entry).includes(text));
+  const spelled = (text: string): Table | undefined => tables.find((table) => spellings(table).includes(text));
   return spelled(wanted) ?? spelled(wanted.toLowerCase());
+}
+
+export function findTable(entries: Entries, wanted: string): ArchiveEntry | undefined {
+  return findNamed(
+    entries.filter(({ type }) => type === 'TABLE'),
+    wanted,
+  );
 }
 
 function keyOf({ schema, name }: ArchiveEntry): string {
@@ -91,14 +100,14 @@ export function tableEntries(entries: Entries, root: ArchiveEntry, isRenamed: bo
       (names) => `these objects depended on the table, and were not restored: ${names}`,
     ),
   ];
-  return {
-    own,
-    notes,
-    evaluated: withNeeded(
-      entries,
-      [...own, ...ofReferencedTables(entries, own)].filter(({ type }) => EVALUATED.test(type)),
-    ),
-  };
+  return { own, notes, evaluated: evaluatedWith(entries, own) };
+}
+
+export function evaluatedWith(entries: Entries, own: Entries): Entries {
+  return withNeeded(
+    entries,
+    [...own, ...ofReferencedTables(entries, own)].filter(({ type }) => EVALUATED.test(type)),
+  );
 }
 
 /** Checking a foreign key plans a query on the live table that it refers to, which looks into the functions of that table's indexes. */

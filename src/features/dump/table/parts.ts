@@ -105,3 +105,10 @@ export async function renameParts(
   }
   return parts.map((part) => ({ ...part, name: names.get(qualified(part)) ?? part.name }));
 }
+
+/** With their indexes. */
+export async function bytesOf(query: Query, parts: readonly Relation[]): Promise<number> {
+  const oids = parts.flatMap(({ oid, kind }) => (kind === 'r' ? oid : []));
+  const [row] = await query('SELECT sum(pg_total_relation_size(oid)) AS bytes FROM unnest($1::oid[]) oid', [oids]);
+  return Number(row?.['bytes'] ?? 0);
+}

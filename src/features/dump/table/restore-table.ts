@@ -10,9 +10,10 @@ import { type Job, loadScratch, scratchLoad, settingsOf } from '../as-dumped.ts'
 import { prepareForRows, type Restored } from '../load.ts';
 import { newTableName, restoredName } from '../names.ts';
 import { SESSION } from '../replace-role.ts';
-import { copyTable, scratchDefinitions } from './copy-table.ts';
+import { copyTable, scratchTransfer } from './copy-table.ts';
 import { findTable, scratchEntries, type TableEntries, tableEntries } from './entries.ts';
 import { countRows, partsOf, qualified, type Relation } from './parts.ts';
+import { originDefinitions } from './transfer.ts';
 
 const TRIGGER_STATES = `SELECT format('ALTER TABLE ONLY %s %s TRIGGER %I', tgrelid::regclass,
     CASE tgenabled WHEN 'D' THEN 'DISABLE' WHEN 'R' THEN 'ENABLE REPLICA' ELSE 'ENABLE ALWAYS' END, tgname) AS statement
@@ -56,7 +57,7 @@ async function freeName({ tools, database }: Job, copy: Pick<Relation, 'schema' 
 /** Returns the table of contents that a plain script lacks. */
 async function loadWholeScript(job: Job): Promise<Entries> {
   await loadScratch(job);
-  return scratchDefinitions(job, []);
+  return originDefinitions(scratchTransfer(job), []);
 }
 
 /**

@@ -5,7 +5,7 @@ import { bytesOn, type TemporaryFiles, temporaryFiles } from '../../../postgres/
 import { deadlineIn } from '../../../system/deadline.ts';
 import { diskUsage } from '../../../system/disk-space.ts';
 import { PROCESS_CLOCK } from '../../../system/process-clock.ts';
-import { INSPECT_LABEL, parked } from '../../copies/places.ts';
+import { INSPECT_LABEL, parked, TABLES_LABEL } from '../../copies/places.ts';
 import { readReserve } from '../../disk/reserve-file.ts';
 import { reservePlaces } from '../../disk/reserve-places.ts';
 import type { LocalMember } from '../../feature.ts';
@@ -107,6 +107,7 @@ async function measure(server: Server, percents: readonly number[]): Promise<voi
   await add('wal', 'WAL', join(dataDir, 'pg_wal'));
   for (const { path, bytes } of copies) await add('copy', `old data in ${path}`, path, bytes ?? undefined);
   await add('copy', 'the copy from "restore --inspect"', parked(dataDir, INSPECT_LABEL));
+  await add('copy', 'the temporary copy of "restore --table"', parked(dataDir, TABLES_LABEL));
   await add('copy', `Kornak's files in ${stateDir}`, stateDir);
   last = { atMs: PROCESS_CLOCK.bootMs(), percents, found };
 }

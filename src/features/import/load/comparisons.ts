@@ -34,8 +34,8 @@ const OPERATORS = `select distinct on (oprleft, oprright) oprnamespace::regnames
   from pg_operator o where oprname = '=' and oprkind = 'b' and oprnamespace <> 'pg_catalog'::regnamespace and ${extensionOf('o')} is not null`;
 const QUALIFIED_OR_QUOTED = /OPERATOR\(("(?:[^"]|"")+"|\w+)\.=\)|'[^']*'|"[^"]*"/g;
 
-export function hiddenComparisons(entries: Entries): Entries {
-  return entries.filter(({ type, sql }) => /^(TRIGGER|POLICY)$/.test(type) && HIDES_OPERATOR.test(sql));
+export function hiddenComparisons(entries: Entries, types = /^(TRIGGER|POLICY)$/): Entries {
+  return entries.filter(({ type, sql }) => types.test(type) && HIDES_OPERATOR.test(sql));
 }
 
 /** Undefined if no extension of this database has such an operator. */

@@ -12,7 +12,12 @@ export interface Unfinished {
 }
 
 /** Throws Refusal if anything is unfinished. The error takes the place of the result, so it repeats the `notes`. */
-export function assertFinished(outcome: string, unfinished: readonly Unfinished[], notes: readonly string[]): void {
+export function assertFinished(
+  outcome: string,
+  unfinished: readonly Unfinished[],
+  notes: readonly string[],
+  problem = DUMP_ERRORS.incomplete,
+): void {
   if (unfinished.length === 0) return;
   const lines = [
     ...unfinished.flatMap(({ name, reason, sql }) => [
@@ -21,5 +26,5 @@ export function assertFinished(outcome: string, unfinished: readonly Unfinished[
     ]),
     ...notes.map((note) => `-- Note: ${note}`.replaceAll(/\s+/g, ' ')),
   ];
-  throw new Refusal(DUMP_ERRORS.incomplete({ outcome, objects: lines.map((line) => `\n    ${line}`).join('') }));
+  throw new Refusal(problem({ outcome, objects: lines.map((line) => `\n    ${line}`).join('') }));
 }

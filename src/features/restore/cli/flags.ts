@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { checkedRequest, type RestoreRequest, type Target, usageError } from '../request.ts';
 import { parseTypedTime } from '../../../ctl/typed-time.ts';
 import type { RestoreFlags } from '../commands.ts';
+import { checkedTablesRequest, type TablesRequest } from '../tables.ts';
 
 const ACTIONS = ['resume', 'undo', 'endInspection'] as const;
 export type Action = (typeof ACTIONS)[number];
@@ -12,13 +13,30 @@ export function actionOf(flags: Partial<RestoreFlags>): Action | undefined {
   const action = ACTIONS.find((name) => flags[name] === true);
   if (action === undefined) return undefined;
   const allowed = [action, 'member', 'force', 'json', ...(action === 'undo' ? ['dryRun'] : [])];
-  const given = Object.keys(flags).filter((name) => name !== 'revive' || revivedIn(flags) !== undefined);
-  const other = given.find((name) => !allowed.includes(name));
+  const other = givenIn(flags).find((name) => !allowed.includes(name));
   if (other !== undefined) throw usageError(`${optionName(action)} cannot be combined with ${optionName(other)}`);
   return action;
 }
 
-/** Without the option, the list is empty. */
+/** An option that may be repeated has an empty list if it is not given. */
+function givenIn(flags: Partial<RestoreFlags>): readonly string[] {
+  return Object.entries(flags).flatMap(([name, value]) => (Array.isArray(value) && value.length === 0 ? [] : name));
+}
+
+/** Undefined without --table. Its other options are refused then, because the whole cluster would be restored instead. */
+export function tablesRequestOf(flags: Partial<RestoreFlags>, source: RestoreRequest): TablesRequest | undefined {
+  const { table: names = [], as = [], database, excludeObject = [] } = flags;
+  if (names.length === 0) {
+    const stray = givenIn(flags).find((name) => ['database', 'as', 'excludeObject'].includes(name));
+    if (stray !== undefined) throw usageError(`${optionName(stray)} needs --table`);
+    return undefined;
+  }
+  if (database === undefined) throw usageError('--table needs --database');
+  if (as.length > 0 && as.length !== names.length) throw usageError('give one --as for each --table, or none');
+  const tables = names.map((name, at) => ({ name, as: as[at] }));
+  return checkedTablesRequest({ source, database, tables, exclude_objects: excludeObject });
+}
+
 function revivedIn({ revive = [] }: Partial<RestoreFlags>): readonly string[] | undefined {
   return revive.length > 0 ? revive : undefined;
 }

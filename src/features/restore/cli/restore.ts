@@ -3,18 +3,20 @@ import type { Member } from '../../../core/model/cluster.ts';
 import type { TaskRecord } from '../../../core/model/task.ts';
 import { namedCluster, readExisting } from '../../../client/read-cluster.ts';
 import { callFeature, type FeatureCall, isUnsupported } from '../../../client/feature-client.ts';
-import { followTask } from '../../../ctl/follow-task.ts';
+import { followTask, taskCommands, withInterruptNotice } from '../../../ctl/follow-task.ts';
 import type { Session } from '../../../ctl/session.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
-import { RESTORE_API } from '../api.ts';
+import { RESTORE_API, TABLES_API } from '../api.ts';
 import type { RestoreRequest } from '../request.ts';
 import { INSPECTION, type RestoreOutcome } from '../status.ts';
+import type { TablesRequest } from '../tables.ts';
 import { memberToRestoreOn, memberWithRecord } from './choose-member.ts';
 import { confirmPlan, print } from '../../../ctl/confirm-plan.ts';
-import { actionOf, namedMember, requestOf } from './flags.ts';
+import { actionOf, namedMember, requestOf, tablesRequestOf } from './flags.ts';
+import { tablesPlanLines, tablesRestoredLines } from './table-texts.ts';
 import { inspectionLines, outcomeLines, planLines, undoLines } from './texts.ts';
 import type { RestoreFlags } from '../commands.ts';
 
@@ -35,20 +37,26 @@ async function runRestore(named: string | undefined, flags: RestoreFlags, sessio
   const action = actionOf(flags);
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   const request = action === undefined ? requestOf(flags, session.terminal.now(), timeZone) : undefined;
+  const tables = request && tablesRequestOf(flags, request);
   const cluster = namedCluster(named, session);
   const { view } = await readExisting(cluster, session);
-  const isLocal = request?.from_basebackup !== undefined || request?.inspect === true;
   const member = memberToRestoreOn(view, {
     cluster,
     named: namedMember(flags) ?? (action === undefined ? undefined : memberWithRecord(view)),
-    localApiUrl: isLocal ? session.ownApiUrl : undefined,
+    localApiUrl: prefersThisHost(flags) ? session.ownApiUrl : undefined,
   });
   const command = { session, cluster, member, flags };
-  if (request !== undefined) await start(command, request);
+  if (tables !== undefined) await restoreTables(command, tables);
+  else if (request !== undefined) await start(command, request);
   else if (action === 'resume') await resume(command);
   else if (action === 'undo') await undo(command);
   else await endInspections(command, flags.member === undefined ? view.members : [member]);
   return 0;
+}
+
+/** A path refers to this host, and a copy beside the cluster is made where the operator is. */
+function prefersThisHost({ fromBasebackup, inspect, table }: RestoreFlags): boolean {
+  return fromBasebackup !== undefined || inspect === true || table.length > 0;
 }
 
 function call<Body>({ session, member }: Command, what: FeatureCall<Body>): Promise<Body> {
@@ -78,6 +86,19 @@ async function start(command: Command, request: RestoreRequest): Promise<void> {
   if (plan.mode !== 'inspect') return finish(command, { plan }, task);
   const result = await followTask(session, member, { ...RESTORE_API.start, result: INSPECTION }, task);
   print(command, inspectionLines(result), { plan, result });
+}
+
+/** The copies get the names that the plan has shown. */
+async function restoreTables(command: Command, request: TablesRequest): Promise<void> {
+  const { session, member, cluster } = command;
+  const plan = await post(command, TABLES_API.plan, request);
+  const lines = tablesPlanLines(plan, request.source.exclusive === true);
+  if (!(await confirm(command, lines, plan, `Restore into database ${plan.database}?`))) return;
+  const tables = request.tables.map(({ name, as }, at) => ({ name, as: as ?? plan.tables[at]?.as ?? undefined }));
+  const task = await post(command, TABLES_API.start, { ...request, tables });
+  const notice = `The restore goes on.\n${taskCommands(task, cluster)}`;
+  const result = await withInterruptNotice(session, notice, () => followTask(session, member, TABLES_API.start, task));
+  print(command, tablesRestoredLines(result), { plan, result });
 }
 
 /** The cluster may have accepted commits since the operator confirmed the restore, so an interrupted one is confirmed again. */

@@ -6,9 +6,9 @@ import { shellQuote } from '../../../system/shell-quote.ts';
 import { type Target, targetText, utcText } from '../request.ts';
 import type { Inspection, LastSwitch, RestoreOutcome, RestorePlan, RestoreStatus } from '../status.ts';
 
-type Row = readonly [label: string, text: string | false];
+export type Row = readonly [label: string, text: string | false];
 
-function rows(all: readonly Row[]): readonly string[] {
+export function rows(all: readonly Row[]): readonly string[] {
   return all.flatMap(([label, text]) => (text === false ? [] : [`  ${`${label}:`.padEnd(11)}${text}`]));
 }
 
@@ -30,23 +30,30 @@ const TITLES: Readonly<Record<RestorePlan['mode'], (plan: RestorePlan) => string
 };
 
 export function planLines(plan: RestorePlan, isExclusive: boolean): readonly string[] {
-  const { target, timeline, backup, wal, replaces, notes } = plan;
-  const finished = Date.parse(backup.finished_at) > 0 ? `, finished ${utcText(backup.finished_at)}` : '';
-  const completeness = wal.gap === null ? 'complete' : `then a gap at ${wal.gap}`;
+  const { replaces, notes } = plan;
   const others = replaces.filter((name) => name !== plan.member).join(', ');
   return [
     TITLES[plan.mode](plan),
     ...rows([
-      ['Target', `${isExclusive ? 'just before ' : ''}${fullTarget(target)}, on timeline ${timeline}`],
-      ['Source', plan.source],
-      ['Backup', `${backup.label}, ${sizeText(backup.bytes)}${finished}`],
-      ['WAL', `${wal.first} to ${wal.last}, ${completeness}`],
+      ...sourceRows(plan, isExclusive),
       ['Discards', discardText(plan)],
       ...oldDataRows(plan),
       ['Replicas', others !== '' && `${others} will be rewound or cloned`],
       ['Downtime', replaces.length > 0 && 'starts only after the copy has reached the target'],
       ...notes.map((note): Row => ['Note', note]),
     ]),
+  ];
+}
+
+export function sourceRows(plan: RestorePlan, isExclusive: boolean): readonly Row[] {
+  const { target, timeline, backup, wal } = plan;
+  const finished = Date.parse(backup.finished_at) > 0 ? `, finished ${utcText(backup.finished_at)}` : '';
+  const completeness = wal.gap === null ? 'complete' : `then a gap at ${wal.gap}`;
+  return [
+    ['Target', `${isExclusive ? 'just before ' : ''}${fullTarget(target)}, on timeline ${timeline}`],
+    ['Source', plan.source],
+    ['Backup', `${backup.label}, ${sizeText(backup.bytes)}${finished}`],
+    ['WAL', `${wal.first} to ${wal.last}, ${completeness}`],
   ];
 }
 
@@ -130,7 +137,7 @@ export function inspectionLines(inspection: Inspection): readonly string[] {
     inspection.admits_users === false
       ? 'Only the superuser can log in, because the primary could not be asked who has access now.'
       : forUsers,
-    'To copy rows back, see docs/backup/undo-a-mistake.md.',
+    'To bring a table back, use "kornakctl restore --table" with the same target; see docs/backup/undo-a-mistake.md.',
     'Remove it with: kornakctl restore --end-inspection',
   ];
 }

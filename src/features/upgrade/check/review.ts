@@ -41,7 +41,7 @@ const BACKUP_AGE_MAX_MS = 8 * 86_400_000;
 const OVERHEAD_MS = 3_000;
 /** The assumed speed at which a replica fetches the catalogs. */
 const TRANSFER_BYTES_PER_MS = 40_000;
-const NEEDS_SERVER = new Set(['backup', 'dump', 'dump restore', 'clone', 'reinitialize']);
+const NEEDS_SERVER = new Set(['backup', 'dump', 'dump restore', 'table restore', 'clone', 'reinitialize']);
 
 function notReady(reason: string, remedy: string): Problem {
   return UPGRADE_ERRORS.notReady({ reason, remedy });

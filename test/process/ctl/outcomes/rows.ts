@@ -246,6 +246,20 @@ export const ROWS: readonly Row[] = [
   task('backup release --name audit --force', 'backup/release'),
   { line: 'backup take-over --force', sends: 'POST /kornak/backup/take-over' },
   task('restore --latest --force', 'restore/start', { responses: RESTORE }),
+  task('restore --table orders --database shop --latest --force', 'dump/tables', {
+    responses: {
+      'POST /kornak/dump/tables/plan': {
+        database: 'shop',
+        copy: RESTORE['POST /kornak/restore/plan'],
+        tables: [{ table: 'public.orders', as: null, bytes: null, is_unlogged: false }],
+        sequence_margin: 1,
+        copy_ms: 1,
+        is_from_drill: false,
+        load_ms_per_gb: 1,
+        notes: [],
+      },
+    },
+  }),
   task('restore --resume --force', 'restore/resume'),
   task('restore --undo --force', 'restore/undo', { responses: RESTORE }),
   { line: 'restore --end-inspection', sends: 'DELETE /kornak/restore/inspection', accepted: [200, { removed: true }] },
