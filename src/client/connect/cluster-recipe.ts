@@ -16,7 +16,8 @@ import { isPlainHost } from './target.ts';
 const NO_PROXY =
   'This machine knows no proxies of the cluster, so these settings list only the members that are running now.';
 const OLD_SETUP = 'Run "kornakctl setup apply" with this release to record the proxies and the users.';
-const NO_SETUP = 'If setup installed the cluster, run this on one of its nodes. Name your own proxies with --host.';
+const NO_SETUP =
+  'If setup installed the cluster, get the settings on one of its nodes. Name your own proxies with "kornakctl connect --host HOST:PORT".';
 
 /** Throws Refusal if there is no address for the request. */
 export async function clusterRecipe(

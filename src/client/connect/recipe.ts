@@ -70,7 +70,9 @@ export function recipeFor(endpoints: Endpoints, request: RecipeRequest): Recipe 
     warnings: [
       ...hostListWarnings(driver, target),
       ...(target.caFile === undefined
-        ? ['No CA is known, so these settings do not require TLS. Name the CA of the servers with --ca-file.']
+        ? [
+            'No CA is known, so these settings do not require TLS. Name the CA of the servers with "kornakctl connect --ca-file FILE".',
+          ]
         : []),
       ...(stillPrepares === undefined || target.prepares ? [] : [`${NO_PREPARED_STATEMENTS} ${stillPrepares}`]),
       ...(misuse === undefined || request.localProxy === true ? [] : [misuse]),

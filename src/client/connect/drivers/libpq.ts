@@ -15,13 +15,13 @@ import { type Driver, lines, literal } from './driver.ts';
 export const PSQL: Driver = {
   language: 'text',
   usage:
-    'The URL is for psql and other programs that use libpq. Put it in quotes in a shell. Other drivers ignore or refuse its timeouts, so use --driver for them.',
+    'The URL is for psql and other programs that use libpq. Put it in quotes in a shell. Other drivers ignore or refuse its timeouts, so each has its own settings.',
   pooledNote: 'Never give this URL to pg_dump or pg_restore: other clients would get their empty search_path.',
   stillPrepares:
-    'A URL cannot turn them off, so a program that uses them, such as Rails or Graphile Worker, fails. Use --driver NAME, or the session port.',
+    'A URL cannot turn them off, so a program that uses them, such as Rails or Graphile Worker, fails. Use the settings for its driver, or the session port.',
   misuse:
     "node-postgres and pgJDBC ignore this URL's timeouts and keepalives. When a machine loses power, their idle connections get no error, " +
-    'so a LISTEN session stops hearing notifications. Use --driver node-postgres, --driver jdbc or --local-proxy.',
+    'so a LISTEN session stops hearing notifications. Use the settings for those drivers, or "kornakctl connect --local-proxy".',
   text: (target) => urlOf(target, libpqOptions(target)),
 };
 
@@ -63,7 +63,7 @@ export const SQLALCHEMY: Driver = {
 export const DJANGO: Driver = {
   language: 'python',
   usage:
-    'Put this in settings.py. It needs Django 4.2 or later. Under ASGI, set CONN_MAX_AGE to 0. The test runner needs port 5000, and "createdb: true" for this user in the cluster file.',
+    'Put this in settings.py. It needs Django 4.2 or later. Under ASGI, set CONN_MAX_AGE to 0. The test runner needs the session port, and "createdb: true" for this user in the cluster file.',
   pooledNote: "Server-side cursors are turned off, so .iterator() holds the whole result in the client's memory.",
   text(target) {
     const { host, port } = hostOptions(target);
