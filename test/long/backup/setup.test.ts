@@ -78,8 +78,10 @@ describe.skipIf(!HAS_PGBACKREST)('a cluster of one', () => {
     await editLocal({ passphrase: 'correct horse #1' });
     await reports('KN0107');
     await until('a restart is pending', async () => (await primary.api('/patroni')).json['pending_restart'] === true);
+    expect(await backupJson(primary, 'create')).toMatchObject({ code: 'KN0107' });
     await primary.ctl('restart', 'demo', '--pending', '--force');
     await backupsReady(primary);
+    expect((await primary.ctl('backup', 'status')).stdout).not.toContain('KN0107');
     const types = [];
     for (const type of ['incr', 'diff', 'incr'])
       types.push((await backupJson(primary, 'create', '--type', type)).backup?.type);

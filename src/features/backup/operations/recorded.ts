@@ -1,4 +1,5 @@
 // Stores and publishes the outcome of an operation.
+import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { logFailure, featureProblem } from '../../host/problem-of.ts';
 import { changeState, type RepositoryState } from '../records.ts';
@@ -61,6 +62,8 @@ export async function recorded<Result extends object>(
     const { aborted, reason } = deadline.signal as { readonly aborted: boolean; readonly reason: unknown };
     const problem = featureProblem('backup', aborted ? reason : error);
     if (context.signal.aborted || problem.code === HOST_ERRORS.taskCancelled.code) throw error;
+    // Nothing was tried. The status reports the restart while it is pending, and a record would go on advising it afterwards.
+    if (problem.code === BACKUP_ERRORS.restartPending.code) throw error;
     await store(problem);
     context.publish({ kind: failed, text: `${kind} failed: ${problem.message}`, problem, level: 'ERROR' });
     throw error;
