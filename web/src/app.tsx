@@ -1,7 +1,7 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 import { get, post } from './api.ts';
 import { Login } from './pages/login.tsx';
-import type { SessionInfo } from './protocol.ts';
+import type { Failure, SessionInfo } from './protocol.ts';
 import { Shell } from './shell.tsx';
 
 /** All tabs share one cookie, so each tells the others of a login or a logout. */
@@ -10,6 +10,7 @@ const tellOtherTabs = tabs.postMessage.bind(tabs, 'changed');
 
 export function App() {
   const [session, setSession] = useState<SessionInfo | 'unknown' | 'none'>('unknown');
+  const [logoutFailure, setLogoutFailure] = useState<Failure>();
   const first = useRef<SessionInfo | undefined>(undefined);
   // A document serves one session. Reloading it discards drafts, dialogs and data, wherever they are kept.
   const take = useCallback((next: SessionInfo | undefined): void => {
@@ -36,11 +37,22 @@ export function App() {
     take(next);
   };
   const logOut = async (csrfToken: string): Promise<void> => {
-    await post('logout', {}, csrfToken);
+    setLogoutFailure(undefined);
+    const reply = await post('logout', {}, csrfToken);
     tellOtherTabs();
+    // Status 401 means that the session had ended already.
+    if (reply.failure === undefined || reply.status === 401) return take(undefined);
+    setLogoutFailure(reply.failure);
     await check();
   };
   if (session === 'unknown') return null;
   if (session === 'none') return <Login onLogin={logIn} onFocus={check} />;
-  return <Shell session={session} onDoubt={check} onLogOut={() => void logOut(session.csrfToken)} />;
+  return (
+    <Shell
+      session={session}
+      logoutFailure={logoutFailure}
+      onDoubt={check}
+      onLogOut={() => void logOut(session.csrfToken)}
+    />
+  );
 }

@@ -4,7 +4,7 @@ import { ActionDialogProvider } from './actions/dialog.tsx';
 import { OperationBanner } from './actions/operation.tsx';
 import { Icon } from './components/icon.tsx';
 import { Loading, Notice, Status } from './components/status.tsx';
-import { ago, clock } from './format.ts';
+import { ago, clock, sentence } from './format.ts';
 import { useHash } from './hash.ts';
 import { type Live, useLive } from './live.ts';
 import logo from './logo.svg';
@@ -16,7 +16,7 @@ import { EventsPage } from './pages/events.tsx';
 import { OverviewPage } from './pages/overview.tsx';
 import { PerformancePage } from './pages/performance.tsx';
 import { SessionsPage } from './pages/sessions.tsx';
-import type { SessionInfo } from './protocol.ts';
+import type { Failure, SessionInfo } from './protocol.ts';
 import { toggleTheme, useTheme } from './theme.ts';
 
 const PAGES = [
@@ -35,6 +35,7 @@ const RECHECK_MS = 3_000;
 
 interface ShellProps {
   readonly session: SessionInfo;
+  readonly logoutFailure: Failure | undefined;
   /** Checks whether the session is still valid. */
   readonly onDoubt: () => Promise<void>;
   readonly onLogOut: () => void;
@@ -45,7 +46,7 @@ function usePage(): (typeof PAGES)[number] {
   return PAGES.find((page) => page.hash === hash) ?? PAGES[0];
 }
 
-export function Shell({ session, onDoubt, onLogOut }: ShellProps) {
+export function Shell({ session, logoutFailure, onDoubt, onLogOut }: ShellProps) {
   const live = useLive();
   const page = usePage();
   const main = useRef<HTMLElement>(null);
@@ -57,7 +58,7 @@ export function Shell({ session, onDoubt, onLogOut }: ShellProps) {
       .filter(Boolean)
       .join(' · ');
   }, [health, page, session.cluster]);
-  useEffect(() => scrollTo(0, 0), [page]);
+  useEffect(() => scrollTo(0, 0), [page, logoutFailure]);
   // A restarted server has forgotten its sessions, so the session is checked during and after every interruption.
   useEffect(() => {
     void onDoubt();
@@ -91,6 +92,11 @@ export function Shell({ session, onDoubt, onLogOut }: ShellProps) {
       </header>
       <main ref={main} tabIndex={-1}>
         <h1 class="visually-hidden">{page.title}</h1>
+        {logoutFailure && (
+          <Notice level="critical" title="The logout failed, so this session may still be open.">
+            {sentence(logoutFailure.message)} Try again, or delete this site's cookies before you leave the computer.
+          </Notice>
+        )}
         <Banners live={live} isOverview={page === PAGES[0]} />
         <div class={isStale ? 'page stale' : 'page'}>
           {overview === undefined ? <Loading /> : <page.Page live={live} overview={overview} session={session} />}
@@ -100,7 +106,7 @@ export function Shell({ session, onDoubt, onLogOut }: ShellProps) {
   );
 }
 
-function Account({ live, session, onLogOut }: { readonly live: Live } & Omit<ShellProps, 'onDoubt'>) {
+function Account({ live, session, onLogOut }: { readonly live: Live } & Pick<ShellProps, 'session' | 'onLogOut'>) {
   const other = useTheme() === 'dark' ? 'light' : 'dark';
   const servedBy = live.heartbeat?.servedBy;
   return (

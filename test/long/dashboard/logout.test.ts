@@ -1,7 +1,7 @@
 // What is left in a browser after a session has ended.
 import type { Page } from 'playwright-core';
 import { describe, expect, test } from 'vitest';
-import { chromiumMissing, openPage, submitLogin } from '../../support/browser.ts';
+import { chromiumMissing, inspect, openPage, submitLogin } from '../../support/browser.ts';
 import { mockVisits, USERS } from '../../support/dashboard-visit.ts';
 import { MockCluster } from '../../support/mock-cluster.ts';
 import { mockUser, withFeatures } from '../../support/mock-dashboard.ts';
@@ -43,6 +43,18 @@ describe.skipIf(chromiumMissing !== undefined)('the next viewer finds nothing of
     await other.getByLabel('Password').waitFor();
     await submitLogin(page, 'victor', 'secret');
     for (const tab of [page, other]) await expectNothingLeft(tab);
+  });
+
+  test('after a logout that has failed at first, and has said so', async () => {
+    const { page } = await visit(withFeatures(new MockCluster()));
+    await typeDraft(page);
+    await page.route('**/api/logout', (route) => route.abort(), { times: 1 });
+    await page.getByRole('button', { name: 'Log out' }).click();
+    await page.getByRole('alert').getByText('The logout failed').waitFor();
+    await inspect(page, 'logout-failed');
+    await page.getByRole('button', { name: 'Log out' }).click();
+    await submitLogin(page, 'victor', 'secret');
+    await expectNothingLeft(page);
   });
 
   test('after the server has ended the session', async () => {
