@@ -4,6 +4,7 @@ const THREE_DIGITS = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 }
 const WHOLE = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const CLOCK = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
 const DAY = new Intl.DateTimeFormat('en', { month: 'short', day: 'numeric' });
+const OFFSET = new Intl.DateTimeFormat('en', { timeZoneName: 'shortOffset' });
 const LONG_DAY = new Intl.DateTimeFormat('en', { dateStyle: 'full' });
 
 export const MINUTE_MS = 60_000;
@@ -45,6 +46,12 @@ export function longDay(at: number): string {
 
 export function dateTime(at: number): string {
   return `${day(at)}, ${clock(at)}`;
+}
+
+/** For a time that may be typed into a command, such as `Jan 8, 21:03:10 UTC+1`. */
+export function zonedDateTime(at: number): string {
+  const offset = OFFSET.formatToParts(at).find(({ type }) => type === 'timeZoneName')?.value ?? '';
+  return `${dateTime(at)} ${offset.replace(/^GMT(\+0$)?/, 'UTC')}`;
 }
 
 /** For a chart's axis. Midnight is shown as its day. */

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { clock, dateTime, day, DAY_MS, HOUR_MS, MINUTE_MS } from '../format.ts';
+import { clock, day, DAY_MS, HOUR_MS, MINUTE_MS, TIME_ZONE, zonedDateTime } from '../format.ts';
 import type { Backups } from '../protocol.ts';
 import { Icon } from './icon.tsx';
 
@@ -53,7 +53,7 @@ export function RestoreTimeline({ backups: { ranges, gaps, backups, drills }, no
         <Lane title="Restorable">
           {grid}
           {ranges.map(({ from, to }) => (
-            <span class="range" style={between(from, to)} title={`${dateTime(from)} to ${dateTime(to)}`} />
+            <span class="range" style={between(from, to)} title={`${zonedDateTime(from)} to ${zonedDateTime(to)}`} />
           ))}
           {gaps.map(({ from, to, text }) => (
             <span class="gap" style={between(from, to)} title={text} />
@@ -65,7 +65,7 @@ export function RestoreTimeline({ backups: { ranges, gaps, backups, drills }, no
             <span
               class={`mark ${type === 'full' ? 'full' : 'partial'}`}
               style={at(to)}
-              title={`${label}, ${dateTime(to)}`}
+              title={`${label}, ${zonedDateTime(to)}`}
             />
           ))}
         </Lane>
@@ -77,7 +77,7 @@ export function RestoreTimeline({ backups: { ranges, gaps, backups, drills }, no
               <span
                 class={`drill ${drill.isPassed ? 'ok' : 'critical'}`}
                 style={at(drill.at)}
-                title={`${dateTime(drill.at)}: ${drill.text}`}
+                title={`${zonedDateTime(drill.at)}: ${drill.text}`}
               >
                 <Icon name={drill.isPassed ? 'ok' : 'critical'} />
               </span>
@@ -115,6 +115,7 @@ function Legend() {
       <li>
         <span class="key mark partial" /> Differential or incremental
       </li>
+      <li>Times are in {TIME_ZONE}</li>
     </ul>
   );
 }

@@ -4,7 +4,7 @@ import { CodeBlock } from '../components/code-block.tsx';
 import { Card, Empty, Facts, Table, WhenLoaded } from '../components/layout.tsx';
 import { RestoreTimeline } from '../components/restore-timeline.tsx';
 import { FailureNotice, Notice, Status } from '../components/status.tsx';
-import { ago, dateTime, sentence } from '../format.ts';
+import { ago, sentence, zonedDateTime } from '../format.ts';
 import type { PageProps } from '../live.ts';
 import type { Backups } from '../protocol.ts';
 
@@ -92,7 +92,7 @@ function Repository({ backups: all, now, name }: RepositoryProps) {
       {gaps.map(({ from, to, text }) => (
         <Notice
           level="warning"
-          title={`The time from ${dateTime(from)} to ${dateTime(to)} cannot be restored${name ? ' from this repository' : ''}.`}
+          title={`The time from ${zonedDateTime(from)} to ${zonedDateTime(to)} cannot be restored${name ? ' from this repository' : ''}.`}
         >
           {sentence(text)}
         </Notice>
@@ -121,7 +121,7 @@ function Repository({ backups: all, now, name }: RepositoryProps) {
             rows={backups
               .toReversed()
               .map((it) => [
-                dateTime(it.to),
+                zonedDateTime(it.to),
                 TYPES[it.type] ?? it.type,
                 <BackupState state={it.state} />,
                 <span class="code">{it.label}</span>,
@@ -187,7 +187,7 @@ function Drills({
           rows={drills
             .toReversed()
             .map((it) => [
-              dateTime(it.at),
+              zonedDateTime(it.at),
               <DrillResult isPassed={it.isPassed} />,
               sentence(it.text),
               it.durationMs === undefined ? null : durationText(it.durationMs),
@@ -212,7 +212,7 @@ function Summary({ backups: { ranges, backups, drills }, now }: { readonly backu
   const backup = backups.findLast(({ state }) => state === 'ok');
   const drill = drills.at(-1);
   const moment = (at: number | undefined) =>
-    at === undefined ? (['None'] as const) : ([ago(at, now), dateTime(at)] as const);
+    at === undefined ? (['None'] as const) : ([ago(at, now), zonedDateTime(at)] as const);
   return (
     <Facts
       items={[
