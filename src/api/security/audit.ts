@@ -5,6 +5,7 @@ import { TLSSocket } from 'node:tls';
 import { compactJson } from '../../core/layout/compact-json.ts';
 import type { AuditedRequest, AuditEntry } from '../../core/model/audit-entry.ts';
 import { changedPaths } from '../../core/config-change/changed-paths.ts';
+import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { withoutSecrets } from '../../core/settings/hidden-secrets.ts';
 import type { Log } from '../../ports/log.ts';
 import { Allowance } from '../http/allowance.ts';
@@ -66,8 +67,14 @@ export class Audit {
 
 function bodySummary({ path, isFeature }: Endpoint, { body }: ApiRequest): string {
   if (isFeature === true) return Object.keys(body).join(', ');
-  if (path === '/config' || path === '/kornak/trial') return changedPaths({}, body).join(', ');
+  // Values may be secrets. Only that of `pause` is recorded, because it tells a pause from a resume.
+  const named = (key: string): string => (key === 'pause' ? `pause=${isPauseOn(body[key])}` : key);
+  if (path === '/config' || path === '/kornak/trial') return changedPaths({}, body).map(named).join(', ');
   return Object.keys(body).length === 0 ? '' : compactJson(withoutSecrets(body));
+}
+
+function isPauseOn(pause: unknown): boolean {
+  return decodeDynamicConfig({ pause }).config.paused;
 }
 
 function actorOf({ socket, headers }: IncomingMessage, user: string | undefined): AuditEntry['evidence'] {

@@ -118,6 +118,11 @@ export function failoverChain({ taken, story }: RoleChange): FailoverChain {
   };
 }
 
+/** False if no member recorded when the old leader stopped. The outage was then longer than the chain. */
+export function isStartKnown({ links: [first] }: Pick<FailoverChain, 'links'>): boolean {
+  return first?.name === 'last seen' || first?.name === 'fault';
+}
+
 function since({ wallMs }: Moment, before: Moment | undefined): number | undefined {
   return before === undefined ? undefined : wallMs - before.wallMs;
 }

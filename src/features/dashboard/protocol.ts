@@ -67,6 +67,8 @@ export interface Overview {
   readonly switchoverCandidates: readonly string[];
   readonly synchronousMode: string;
   readonly isPaused: boolean;
+  /** Commits wait for a standby, and `continue-alone` would release them. */
+  readonly mayContinueAlone: boolean;
   /** While etcd is unreachable, everything that comes from it dates from `lastSeenAt`. */
   readonly etcd: {
     readonly isReachable: boolean;
@@ -106,6 +108,8 @@ export interface LeaderChange {
   /** Who asked for it. Undefined if it was automatic, or if the audit lacks the request. */
   readonly actor?: string | undefined;
   readonly isAutomatic: boolean;
+  /** Its steps begin with the failure, or with the start of the switchover. */
+  readonly isStartKnown: boolean;
   readonly totalMs: number;
   readonly steps: readonly {
     readonly name: string;
@@ -257,10 +261,9 @@ export interface Period {
 /** The last 24 hours. */
 export interface OutageHistory {
   readonly since: number;
-  readonly observedMs: number;
-  readonly downMs: number;
-  readonly gaps: readonly Period[];
-  /** Newest first. */
+  /** Times that nobody observed, oldest first. */
+  readonly gaps: readonly Span[];
+  /** Each includes the gaps that touch it. */
   readonly outages: readonly (Period & { readonly cause: string; readonly planned?: string | undefined })[];
 }
 
@@ -365,6 +368,7 @@ export type Action =
   | { readonly kind: 'reinitialize'; readonly member: string }
   | { readonly kind: 'pause' }
   | { readonly kind: 'resume' }
+  | { readonly kind: 'continue-alone'; readonly leader: string }
   | { readonly kind: 'backup'; readonly type: 'full' | 'diff' | 'incr' }
   | ({ readonly kind: 'session'; readonly signal: 'cancel' | 'end' } & SessionTarget)
   | ({ readonly kind: 'edit-config' } & ConfigDocument);

@@ -13,12 +13,18 @@ export function replicationOf({ leader, sync, members }: ClusterView): string {
   return JSON.stringify([leader?.term, sync.revision, streaming]);
 }
 
+function hasStreamingStandby({ sync, members }: ClusterView): boolean {
+  return members.some(({ name, data }) => data.replicationState === 'streaming' && sync.value.voters.includes(name));
+}
+
 export class Commits {
   attempts = 0;
   successes = 0;
   last: { readonly atMs: number; readonly latencyMs: number; readonly nextXid: number } | undefined;
   failing: (Streak & { readonly failure: ProbeFailure }) | undefined;
   isRunning = false;
+  /** Commits were failing when the probe had to stop trying them. */
+  isInDoubt = false;
   readonly #timing: () => Timing;
   #startedMs = -Infinity;
   #replication: string | undefined;
@@ -43,6 +49,7 @@ export class Commits {
 
   finish(commit: Commit, nowMs: number): void {
     this.isRunning = false;
+    this.isInDoubt = false;
     this.attempts += 1;
     if (commit.error === undefined) {
       this.successes += 1;
@@ -57,8 +64,9 @@ export class Commits {
     }
   }
 
-  /** While the probe may not write, it cannot know whether a failure lasts. */
-  suspend(): void {
+  /** While the probe may not write, it cannot know whether a failure lasts, unless the standby is back. */
+  suspend(view: ClusterView): void {
+    this.isInDoubt = (this.isInDoubt || this.failing !== undefined) && !hasStreamingStandby(view);
     this.failing = undefined;
     this.#replication = undefined;
   }

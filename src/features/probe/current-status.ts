@@ -1,8 +1,8 @@
 import type { z } from 'zod';
 import { featureSettingsOf } from '../../config/features/feature-settings.ts';
 import type { FeatureContext, FeatureKeys } from '../feature.ts';
-import { withGap } from './history.ts';
-import { HISTORY, type ProbeStatus, STORED_STATE } from './status.ts';
+import { withOpenGap, withWholeOutages } from './history.ts';
+import { HISTORY, observedUntil, type ProbeHistory, type ProbeStatus, STORED_STATE } from './status.ts';
 
 /** The alerts ask every two seconds, and the keys rarely change. */
 function cachedDecoder<Value>(schema: z.ZodType<Value>): (stored: unknown) => Value | undefined {
@@ -15,17 +15,26 @@ function cachedDecoder<Value>(schema: z.ZodType<Value>): (stored: unknown) => Va
 }
 
 const decodeState = cachedDecoder(STORED_STATE);
-const decodeHistory = cachedDecoder(HISTORY);
 
-/** Reads only memory. */
-export function probeStatus(keys: Pick<FeatureKeys, 'get'>, nowMs = Date.now()): ProbeStatus {
+/** Without the history. Reads only memory. */
+export function probeStatus(keys: Pick<FeatureKeys, 'get'>): ProbeStatus {
   const holder = keys.get('prober')?.value['member'];
   const state = decodeState(keys.get('state')?.value);
-  const history = decodeHistory(keys.get('history')?.value);
-  if (state === undefined) return { prober: typeof holder === 'string' ? holder : null, endpoints: [] };
-  if (typeof holder === 'string')
-    return { prober: holder, endpoints: state.endpoints, commit_failure: state.commit_failure, history };
-  return { prober: null, endpoints: [], history: history && withGap(history, Date.parse(state.written_at), nowMs) };
+  if (typeof holder !== 'string') return { prober: null, endpoints: [] };
+  return { prober: holder, endpoints: state?.endpoints ?? [], commit_failure: state?.commit_failure };
+}
+
+/** The stored history, up to now. `probedUntilMs` is the time until which this member knows that a prober ran. */
+export function reportedHistory(
+  keys: Pick<FeatureKeys, 'get'>,
+  probedUntilMs: number,
+  nowMs: number,
+): ProbeHistory | undefined {
+  const state = decodeState(keys.get('state')?.value);
+  const history = HISTORY.safeParse(keys.get('history')?.value).data;
+  if (state === undefined || history === undefined) return undefined;
+  const isObserved = keys.get('prober') !== undefined && state.unobserved_since === undefined;
+  return withWholeOutages(isObserved ? history : withOpenGap(history, observedUntil(state, probedUntilMs), nowMs));
 }
 
 /** For any feature on a member. Undefined while etcd is unreachable. */

@@ -8,6 +8,8 @@ import { Prober } from './prober.ts';
 import { readPassword } from './repair.ts';
 
 const LEASE_MS = 8_000;
+/** A dead prober's key can stay this long, because an election in etcd starts its lease again. */
+const KEY_OUTLIVES_MS = 2 * LEASE_MS;
 const TICK_MS = 500;
 /** A member that is less suited leaves a vacancy to the streaming replicas for this long. */
 const DEFER_MS = 3_000;
@@ -27,14 +29,16 @@ function streamingReplicas({ members, leader }: ClusterView): readonly string[] 
 
 export class Duty {
   prober: Prober | undefined;
+  /** Until when another member is known to have probed, on the wall clock. */
+  probedUntilMs = 0;
   readonly #context: FeatureContext<'probe'>;
   readonly #member: LocalMember;
   #held: HeldKey | undefined;
   /** The last offer, until another member accepts one. */
   #offer: { readonly replicas: string; readonly atMs: number; readonly count: number } | undefined;
   #vacantSinceMs: number | undefined;
-  /** On the wall clock. */
-  #probedUntilMs = 0;
+  /** The prober's key, and since when it has been seen without interruption. */
+  #watched: { readonly revision: number; readonly sinceMs: number } | undefined;
   #passwordRead = { notBeforeMs: 0, failures: 0 };
 
   constructor(context: FeatureContext<'probe'>, member: LocalMember) {
@@ -45,22 +49,44 @@ export class Duty {
   /** Call it regularly. Without etcd, the prober continues and no other member starts. */
   async review(): Promise<void> {
     const { view, isCurrent } = this.#context.cluster();
-    if (!this.#context.settings().isEnabled) return this.#resign();
+    if (!this.#context.settings().isEnabled) return this.resign();
+    if (!isCurrent) this.#watched = undefined;
     if (view === undefined || !isCurrent) return;
     if (this.prober !== undefined && this.#held?.lost.aborted === false) return this.#continue(this.prober, view);
-    const holder = this.#context.keys.get('prober')?.value['member'];
-    if (holder === undefined) return this.#apply(view);
-    if (holder !== this.#context.name) {
+    const key = this.#context.keys.get('prober');
+    if (key?.value['member'] === undefined) return this.#apply(view);
+    if (key.value['member'] !== this.#context.name) {
       this.prober = undefined;
       this.#offer = undefined;
     }
     this.#vacantSinceMs = undefined;
-    this.#probedUntilMs = Date.parse(this.#context.clock.wallAt());
+    this.#watch(key.revision);
+  }
+
+  /** Stores how far the history reaches, and releases the key. */
+  async resign(): Promise<void> {
+    const { prober } = this;
+    const held = this.#held;
+    this.prober = undefined;
+    this.#held = undefined;
+    try {
+      if (held?.lost.aborted === false) await prober?.save(true);
+    } finally {
+      await held?.release();
+    }
+  }
+
+  /** After an outage of etcd, or of all machines, the key is still there although its prober is long gone. */
+  #watch(revision: number): void {
+    const { clock } = this.#context;
+    if (this.#watched?.revision !== revision) this.#watched = { revision, sinceMs: clock.bootMs() };
+    if (clock.bootMs() - this.#watched.sinceMs >= KEY_OUTLIVES_MS)
+      this.probedUntilMs = Date.parse(clock.wallAt()) - KEY_OUTLIVES_MS;
   }
 
   async #continue(prober: Prober, view: ClusterView): Promise<void> {
     await prober.save();
-    if (this.#isUnsuited(prober, view) && this.#startOffer(view)) return this.#resign();
+    if (this.#isUnsuited(prober, view) && this.#startOffer(view)) return this.resign();
     await prober.readInstalled();
     if (prober.isLockedOut) prober.password = (await this.#password()) ?? prober.password;
     else this.#passwordRead = { notBeforeMs: 0, failures: 0 };
@@ -92,7 +118,7 @@ export class Duty {
     if (this.prober === undefined && clock.bootMs() - this.#vacantSinceMs < this.#deferralMs(view) - JITTER_MS) return;
     const password = this.prober?.password ?? (await this.#password());
     if (password === undefined) return;
-    const prober = this.prober ?? new Prober(this.#context, password, this.#probedUntilMs);
+    const prober = this.prober ?? new Prober(this.#context, password, this.probedUntilMs);
     await prober.readInstalled();
     this.#held = await keys.hold('prober', { version: 1, member: name }, LEASE_MS);
     this.#passwordRead = { notBeforeMs: 0, failures: 0 };
@@ -127,13 +153,5 @@ export class Duty {
     return readPassword(this.#member).catch((error: unknown) =>
       failures === QUIET_FAILURES ? Promise.reject(error) : undefined,
     );
-  }
-
-  async #resign(): Promise<void> {
-    const held = this.#held;
-    if (this.prober !== undefined) this.#probedUntilMs = Date.parse(this.#context.clock.wallAt());
-    this.prober = undefined;
-    this.#held = undefined;
-    await held?.release();
   }
 }

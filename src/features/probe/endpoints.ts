@@ -1,7 +1,7 @@
 // The endpoints that the probe tries.
 import type { Endpoints } from '../../client/connect/endpoints.ts';
 import type { FeatureSettings } from '../../config/features/index.ts';
-import { type HostPort, hostPortText } from '../../config/values/address.ts';
+import { type HostPort, hostPortText, splitHostPort } from '../../config/values/address.ts';
 import type { ClusterView } from '../../core/model/cluster.ts';
 import { routedMembers } from '../routing/members.ts';
 import { type EndpointStatus, LOAD_BALANCER, VIRTUAL_IP } from './status.ts';
@@ -30,6 +30,13 @@ export interface Leader {
 
 export function leaderIn(view: ClusterView | undefined): Leader | undefined {
   return view && routedMembers(view).find(({ name }) => name === view.leader?.name);
+}
+
+/** The leader that an earlier prober tried directly. With it, a prober that starts without a leader can see the outage. */
+export function probedLeader(endpoints: readonly EndpointStatus[]): Leader | undefined {
+  const direct = endpoints.find(({ kind }) => kind === 'direct');
+  const postgres = direct && splitHostPort(direct.address);
+  return direct && postgres && { name: direct.host, postgres };
 }
 
 export function isStandby(view: ClusterView | undefined): boolean {

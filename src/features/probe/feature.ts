@@ -6,7 +6,7 @@ import type { Feature, FeatureContext, LocalMember } from '../feature.ts';
 import { ok } from '../reply.ts';
 import { routesOf } from '../route.ts';
 import { PROBE_API } from './api.ts';
-import { currentProbeStatus } from './current-status.ts';
+import { currentProbeStatus, reportedHistory } from './current-status.ts';
 import { Duty } from './duty.ts';
 import { timeText } from './history.ts';
 import { probeMetrics } from './metrics.ts';
@@ -39,12 +39,13 @@ export const probeFeature: Feature<'probe', State> = {
     context.repeat(DATABASES_MS, () => upkeep.reviewDatabases());
     context.repeat(DUTY_MS, () => duty.review());
     context.onChange(() => duty.prober?.tick());
+    context.onStop(() => duty.resign());
     return { context, member, duty, upkeep };
   },
   routes: [
     route({
       ...PROBE_API.status,
-      doc: 'The state of each endpoint, and the outages of the last 24 hours.',
+      doc: 'The state of each endpoint, and the outages and unobserved times of the last 24 hours.',
       handle: (_, state) => ok(status(state)),
     }),
     route({
@@ -62,8 +63,13 @@ function status({ context, duty }: State): ProbeStatus {
   if (current === undefined)
     throw new Refusal(HOST_ERRORS.etcdUnreachable({ action: 'read', key: 'probe/state', detail: 'no connection' }));
   const last = duty.prober?.commits.last;
-  const bootedMs = Date.parse(context.clock.wallAt()) - context.clock.bootMs();
-  return { ...current, last_commit: last && { at: timeText(bootedMs + last.atMs), latency_ms: last.latencyMs } };
+  const nowMs = Date.parse(context.clock.wallAt());
+  const bootedMs = nowMs - context.clock.bootMs();
+  return {
+    ...current,
+    history: reportedHistory(context.keys, duty.probedUntilMs, nowMs),
+    last_commit: last && { at: timeText(bootedMs + last.atMs), latency_ms: last.latencyMs },
+  };
 }
 
 /** PgBouncer's role is repaired even if the probe is off. */

@@ -6,8 +6,8 @@ import { deadlineIn, pause } from '../../system/deadline.ts';
 import type { FeatureContext } from '../feature.ts';
 import { runningPrimary } from '../routing/members.ts';
 import { Commits, replicationOf } from './commits.ts';
-import { type Endpoint, endpointsOf, isStandby, type Leader, leaderIn } from './endpoints.ts';
-import { timeText } from './history.ts';
+import { type Endpoint, endpointsOf, isStandby, type Leader, leaderIn, probedLeader } from './endpoints.ts';
+import type { Failing } from './history.ts';
 import { isPoolPaused, mayWrite, plannedWork } from './planned.ts';
 import { Recorder } from './recorder.ts';
 import { ProbeSession, type Reading } from './session.ts';
@@ -16,6 +16,7 @@ import { type Blocked, Tracker } from './tracker.ts';
 
 /** Time for PgBouncer to notice that its connections were terminated. */
 const SESSIONS_END_MS = 500;
+const NO_PRIMARY = 'the cluster had no primary';
 
 export class Prober {
   readonly tracker: Tracker;
@@ -27,22 +28,22 @@ export class Prober {
   /** The last one, while there is none. */
   #leader: Leader | undefined;
   #primary: string | undefined;
+  /** When the members last stopped reporting a primary. */
+  #primaryLostMs = -Infinity;
   #replication = '';
   /** What PgBouncer's connections for the probe logged in with. */
   #pooled: Pick<Required<Reading>, 'reloadedAt' | 'lookupRole'> | undefined;
   #isReconnecting = false;
-  #notedAtMs: number;
   #lockedOutAtMs = -Infinity;
 
   constructor(context: FeatureContext<'probe'>, password: Redacted<string>, probedUntilMs: number) {
     this.#context = context;
     this.password = password;
     this.#recorder = new Recorder(context, probedUntilMs);
-    this.#notedAtMs = context.clock.bootMs();
     const { endpoints, commit_failure: failure } = this.#recorder.inherited ?? {};
     this.tracker = new Tracker(() => context.settings(), endpoints);
     this.commits = new Commits(() => context.settings());
-    this.commits.failing = failure && { failure, sinceMs: this.#notedAtMs, isConfirmed: true };
+    this.commits.failing = failure && { failure, sinceMs: context.clock.bootMs(), isConfirmed: true };
   }
 
   /** The probe's own role or database does not work. */
@@ -63,9 +64,12 @@ export class Prober {
   }
 
   blocked(): Blocked | undefined {
-    const { failing } = this.commits;
+    const { failing, last } = this.commits;
     const isCommitBlocked = failing !== undefined && failing.failure.hop !== 'probe';
-    return this.tracker.blocked() ?? (isCommitBlocked ? { ...failing, cause: failing.failure.message } : undefined);
+    if (!isCommitBlocked) return this.tracker.blocked();
+    // An idle cluster has had no commit for a long time. What blocks one starts another within an interval.
+    const workedMs = Math.max(last?.atMs ?? 0, failing.sinceMs - this.#context.settings().intervalMs);
+    return this.tracker.blocked() ?? { sinceMs: failing.sinceMs, cause: failing.failure.message, workedMs };
   }
 
   /** Setup changes the list without a reload. If it is unreadable, the last one stays in use. */
@@ -82,9 +86,10 @@ export class Prober {
     const nowMs = context.clock.bootMs();
     if (view === undefined || this.#installed === undefined) return;
     this.#follow(view, nowMs);
+    this.#leader ??= probedLeader(this.#recorder.inherited?.endpoints ?? []);
     const sources = { settings: context.settings(), installed: this.#installed.endpoints, leader: this.#leader };
     this.tracker.setEndpoints(endpointsOf({ ...sources, isStandbyCluster: isStandby(view) }), nowMs);
-    if (!mayWrite(context)) this.commits.suspend();
+    if (!mayWrite(context)) this.commits.suspend(view);
     this.#note();
     const isQuiet = context.isQuiet();
     if (this.#isReconnecting || (isQuiet && this.#primary === undefined)) return;
@@ -92,13 +97,15 @@ export class Prober {
       void this.#attempt(endpoint, nowMs);
   }
 
-  async save(): Promise<void> {
-    if (!this.tracker.hasTriedAll || (this.#isRecovering && !this.isLockedOut)) return;
+  /** `isLast` says that this member stops probing. */
+  async save(isLast = false): Promise<void> {
+    const isSettled = this.tracker.hasTriedAll && (!this.#isRecovering || this.isLockedOut);
     const { failing } = this.commits;
-    await this.#recorder.save({
+    const state = {
       endpoints: this.tracker.statuses('confirmed'),
       ...(failing?.isConfirmed === true && { commit_failure: failing.failure }),
-    });
+    };
+    await this.#recorder.save(isSettled ? state : undefined, isLast);
   }
 
   #follow(view: ClusterView, nowMs: number): void {
@@ -106,6 +113,7 @@ export class Prober {
     const leader = leaderIn(view) ?? this.#leader;
     const primary = runningPrimary(view);
     const replication = replicationOf(view);
+    if (![undefined, primary].includes(this.#primary)) this.#primaryLostMs = nowMs;
     if (before !== undefined && leader?.name !== before.name) {
       this.#pooled = undefined;
       this.tracker.leaderChanged(nowMs);
@@ -128,18 +136,21 @@ export class Prober {
     const session = new ProbeSession(endpoint, { password: this.password, timeoutMs, clock });
     const login = await session.logIn();
     const counts = this.tracker.finish(endpoint, startedMs, login, clock.bootMs());
+    const reading = counts && endpoint.mustWrite ? login.reading : undefined;
+    const isStale = reading !== undefined && endpoint.kind === 'pool' && this.#isPoolStale(reading);
+    const commits = reading !== undefined && !isStale && this.#startsCommit(reading);
     this.#note();
-    if (counts && login.reading !== undefined && endpoint.mustWrite) {
-      if (endpoint.kind === 'pool' && this.#isPoolStale(login.reading)) await this.#reconnect(session, login.reading);
-      else await this.#commitIfDue(session, login.reading);
-    }
+    if (isStale) await this.#reconnect(session, reading);
+    if (commits) await this.#commit(session);
     await session.close();
   }
 
-  async #commitIfDue(session: ProbeSession, reading: Reading): Promise<void> {
-    const { clock } = this.#context;
-    if (!mayWrite(this.#context) || !this.commits.start(reading, this.#replication, clock.bootMs())) return;
-    this.commits.finish(await session.commit(), clock.bootMs());
+  #startsCommit(reading: Reading): boolean {
+    return mayWrite(this.#context) && this.commits.start(reading, this.#replication, this.#context.clock.bootMs());
+  }
+
+  async #commit(session: ProbeSession): Promise<void> {
+    this.commits.finish(await session.commit(), this.#context.clock.bootMs());
     if (this.commits.failing?.isConfirmed === false) this.tracker.hurry();
     this.#note();
   }
@@ -168,18 +179,34 @@ export class Prober {
     const context = this.#context;
     if (isStandby(context.cluster().view)) this.#recorder.clearHistory();
     if (this.isLockedOut) this.#lockedOutAtMs = context.clock.bootMs();
-    if (!this.observesWrites || this.#isRecovering) return;
-    const nowMs = context.clock.bootMs();
-    const blocked = this.blocked();
-    this.#recorder.noteGap(nowMs - this.#notedAtMs);
-    this.#notedAtMs = nowMs;
+    if (this.observesWrites && !this.#isRecovering) this.#record(this.blocked() ?? this.#announced());
+  }
+
+  #record(blocked: Blocked | undefined): void {
+    if (blocked === undefined && this.commits.isInDoubt) return;
+    // A new primary admits logins while its commits still wait for a standby.
+    if (blocked === undefined && this.commits.isRunning && this.#recorder.isFailing) return this.#recorder.noteSame();
     this.#recorder.note(
-      blocked && {
-        started_at: timeText(Date.parse(context.clock.wallAt()) - (nowMs - blocked.sinceMs)),
-        cause: this.#primary === undefined ? 'the cluster had no primary' : blocked.cause,
-        planned: plannedWork(context),
-      },
+      blocked && this.#failingOf(blocked),
       blocked !== undefined && blockingEndpoints(this.tracker.statuses('confirmed')).length > 0,
     );
+  }
+
+  /** No attempt is made while the primary is being replaced or restarted. */
+  #announced(): Blocked | undefined {
+    const isLost = this.#primary === undefined && this.#primaryLostMs > (this.tracker.workedMs ?? Infinity);
+    return isLost && this.#context.isQuiet() ? { sinceMs: this.#primaryLostMs, cause: NO_PRIMARY } : undefined;
+  }
+
+  /** A failure begins at some time between the last success and the attempt that finds it. */
+  #failingOf({ sinceMs, cause, workedMs }: Blocked): Failing {
+    const planned = plannedWork(this.#context);
+    if (this.#primary !== undefined) return { sinceMs, cause, workedMs, planned };
+    const reachedMs = this.tracker.workedMs;
+    const isAnnounced = this.#primaryLostMs > (reachedMs ?? Infinity) && this.#primaryLostMs <= sinceMs;
+    const fromMs = isAnnounced ? this.#primaryLostMs : sinceMs;
+    // The leader reports a planned stop as it begins.
+    const isExact = isAnnounced && planned !== undefined;
+    return { sinceMs: fromMs, cause: NO_PRIMARY, workedMs: isExact ? fromMs : reachedMs, planned };
   }
 }

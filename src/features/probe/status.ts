@@ -41,6 +41,10 @@ export const STORED_STATE = z.object({
   endpoints: z.array(ENDPOINT),
   /** Commits have been failing for long enough to report. */
   commit_failure: FAILURE.optional(),
+  /** The leader term at the last observation. */
+  term: z.number().optional(),
+  /** The prober has stopped, or cannot tell whether writes work. The history has no gap for that yet. */
+  unobserved_since: TIME.optional(),
 });
 
 export const HISTORY = z.object({
@@ -49,7 +53,7 @@ export const HISTORY = z.object({
   since: TIME,
   /** Oldest first. */
   outages: z.array(OUTAGE),
-  /** Times in which no member probed. */
+  /** Times in which it is unknown whether writes worked. In a response, an outage includes those that touch it. */
   gaps: z.array(z.object({ started_at: TIME, ended_at: TIME })),
 });
 
@@ -82,6 +86,12 @@ export type ProbeHistory = Shape<typeof HISTORY>;
 export type ProbeStatus = Shape<typeof PROBE_STATUS>;
 export type RunRequest = z.infer<typeof RUN_REQUEST>;
 export type ProbeRun = Shape<typeof PROBE_RUN>;
+
+/** How far the stored history reaches. `probedUntilMs` is the time until which its prober is known to have run. */
+export function observedUntil(state: StoredState | undefined, probedUntilMs: number): number {
+  if (state?.unobserved_since !== undefined) return Date.parse(state.unobserved_since);
+  return Math.max(probedUntilMs, state === undefined ? 0 : Date.parse(state.written_at));
+}
 
 export const VIRTUAL_IP = 'the virtual IP';
 export const LOAD_BALANCER = 'the load balancer';

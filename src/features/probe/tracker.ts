@@ -24,6 +24,8 @@ export interface Tracked {
   last: Login | undefined;
   streak: Streak | undefined;
   hasWorked: boolean;
+  /** When an attempt of this prober last succeeded. */
+  workedMs?: number;
   attempts: number;
   successes: number;
 }
@@ -31,6 +33,8 @@ export interface Tracked {
 export interface Blocked {
   readonly sinceMs: number;
   readonly cause: string;
+  /** When that way to write last worked, if this prober has seen it work. */
+  readonly workedMs?: number | undefined;
 }
 
 const NO_LOOKUP_ROLE = 'no-lookup-role';
@@ -46,6 +50,11 @@ const UNPOOLED_TURNS = 3;
 export function withFailure(streak: Streak | undefined, startedMs: number, nowMs: number, timing: Timing): Streak {
   if (streak === undefined) return { sinceMs: startedMs, isConfirmed: false };
   return { ...streak, isConfirmed: streak.isConfirmed || nowMs - streak.sinceMs >= 2 * timing.timeoutMs };
+}
+
+function lastSuccess(entries: readonly Tracked[]): number | undefined {
+  const times = entries.flatMap(({ workedMs }) => workedMs ?? []);
+  return times.length === 0 ? undefined : Math.max(...times);
 }
 
 export class Tracker {
@@ -66,6 +75,11 @@ export class Tracker {
   /** The endpoints that applications use. */
   get used(): readonly Readonly<Tracked>[] {
     return this.#all.filter(({ endpoint }) => !endpoint.isForDiagnosis);
+  }
+
+  /** When a login last reached a primary. */
+  get workedMs(): number | undefined {
+    return lastSuccess(this.#all.filter(({ endpoint }) => endpoint.mustWrite));
   }
 
   get hasTriedAll(): boolean {
@@ -142,6 +156,7 @@ export class Tracker {
     entry.last = login;
     entry.streak = isOk ? undefined : withFailure(entry.streak, startedMs, nowMs, this.#timing());
     entry.hasWorked ||= isOk;
+    if (isOk) entry.workedMs = nowMs;
     entry.attempts += 1;
     entry.successes += Number(isOk);
     return true;
@@ -171,7 +186,8 @@ export class Tracker {
           .filter((each) => each.kind === kind)
           .map((each) => this.#entries.get(endpointKey(each))?.streak?.sinceMs ?? 0),
       );
-    return { sinceMs: Math.min(...blocking.map(startOf)), cause: first.failure.message };
+    const workedMs = lastSuccess(blocking.flatMap((each) => this.#entries.get(endpointKey(each)) ?? []));
+    return { sinceMs: Math.min(...blocking.map(startOf)), cause: first.failure.message, workedMs };
   }
 
   /**

@@ -22,7 +22,7 @@ test.skipIf(chromiumMissing !== undefined || missingProxies().length > 0)(
     await openPage(page, 'Overview');
     const change = page.getByRole('link', { name: /Failover from.*Clients could not write for/ });
     await change.waitFor({ timeout: 90_000 });
-    expect(await change.innerText()).toMatch(/write for (about|at least) \d/);
+    expect(await change.innerText()).toMatch(/write for (about|up to) \d/);
   },
   300_000,
 );

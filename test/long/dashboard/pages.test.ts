@@ -77,6 +77,10 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     await openPage(page, 'Backups');
     for (const text of ['"before-upgrade"', 'You release it', 'with PostgreSQL 14', /^monthly \d/, /GB, not counting/])
       await page.getByText(text).waitFor();
+    await page
+      .getByRole('cell', { name: /\d\d:\d\d UTC/ })
+      .first()
+      .waitFor();
     await inspect(page, 'kept-backups');
   });
 
@@ -98,8 +102,28 @@ describe.skipIf(chromiumMissing !== undefined)('the pages', () => {
     await page.setViewportSize(PHONE);
     await page.emulateMedia({ colorScheme: 'dark' });
     await inspect(page, 'availability-phone');
-    await page.getByRole('button', { name: 'Show all 6 outages' }).click();
+    await page.getByRole('button', { name: 'Show all 6' }).click();
     await expect.poll(() => page.getByRole('region', { name: 'Outages' }).locator('tbody tr').count()).toBe(6);
+  });
+
+  test('show the time that nobody observed as unknown, within an outage and by itself', async () => {
+    const cluster = withFeatures(new MockCluster());
+    const outage = mockOutage(3, 4, 'the cluster had no primary');
+    const ending = (seconds: number, endMs: number) => ({
+      started_at: new Date(endMs - 1000 * seconds).toISOString(),
+      ended_at: new Date(endMs).toISOString(),
+    });
+    const { history, ...status } = probeResults([outage]);
+    const gaps = [ending(88, Date.parse(outage.started_at)), ending(3_600, Date.now() - 3_000_000)];
+    cluster.routes['GET /kornak/probe/status'] = () => ({ ...status, history: { ...history, gaps } });
+    const { page } = await visit(cluster);
+    const rows = page.getByRole('region', { name: 'Outages' }).getByRole('row');
+    await rows.filter({ hasText: /Up to 1 min 32 s.*Not observed from.*\(1 min 28 s\)/ }).waitFor();
+    await rows.filter({ hasText: /Unknown.*\(1 h\)/ }).waitFor();
+    await page.getByText('95.726%').waitFor();
+    await inspect(page, 'unknown');
+    await page.setViewportSize(PHONE);
+    await inspect(page, 'unknown-phone');
   });
 
   test("lead with the clients' outage, and label the agents' figure", async () => {

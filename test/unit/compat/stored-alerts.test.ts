@@ -4,8 +4,9 @@ import { LedgerFile } from '../../../src/features/alerts/ledger/ledger-file.ts';
 import { type Ledger, mergeLedgers } from '../../../src/features/alerts/ledger/ledger.ts';
 import { queueOf, withQueued } from '../../../src/features/alerts/ledger/queue.ts';
 import { type Change, withChange } from '../../../src/features/alerts/ledger/transitions.ts';
+import { availabilityOf } from '../../../src/features/dashboard/outages.ts';
+import { shownAvailability } from '../../../src/features/dashboard/state/availability.ts';
 import { isAlertName } from '../../../src/features/health/catalog.ts';
-import { availabilityOf } from '../../../src/features/probe/history.ts';
 import { HISTORY } from '../../../src/features/probe/status.ts';
 import { directoryWith, storedBy } from './stored.ts';
 
@@ -21,11 +22,13 @@ describe('stored by 0.4.0', () => {
   const stored = storedBy('0.4.0');
 
   test("the probe's outages and gaps", () => {
-    const history = HISTORY.parse(JSON.parse(stored.probeHistory));
-    expect(availabilityOf(history, Date.parse(history.since) + 60_000)).toMatchObject({
-      observedMs: 40_000,
+    const status = { prober: null, endpoints: [], history: HISTORY.parse(JSON.parse(stored.probeHistory)) };
+    const { history } = shownAvailability(status);
+    expect(history?.outages).toMatchObject([{ planned: 'switchover' }]);
+    expect(history && availabilityOf(history, [], history.since + 60_000)).toMatchObject({
+      availableMs: 37_000,
       downMs: 3_000,
-      outages: [{ planned: 'switchover' }],
+      unknownMs: 20_000,
     });
   });
 });

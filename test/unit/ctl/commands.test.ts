@@ -255,6 +255,7 @@ describe('explain', () => {
       'key taken     07:00:01.250    +1.250 s  b   V05   b leads',
       'writable      07:00:02.000    +0.750 s  b   L02   b serves',
       'Total: 2.000 s',
+      expect.stringMatching(/^Unknown: how long the cluster had no primary before the first step/),
       'Longest: key gone to key taken, 1.250 s',
       expect.stringMatching(/^Timers: /),
     ]);

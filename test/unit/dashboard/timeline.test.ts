@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { storedEventsOf } from '../../../src/api/status/stored-event.ts';
 import { timelineOf } from '../../../src/features/dashboard/state/timeline.ts';
@@ -67,6 +68,29 @@ test('a leader change is attributed to a request only while that is unanswered',
   expect(actorWith([asked, request('request.answered', END - 4_000)])).toBeUndefined();
 });
 
+test.each([
+  ['a prompt failover', 200, 0, true],
+  ['a late failover', 60, 60_000, true],
+  ['a late failover', 200, 60_000, false],
+])('%s, followed by %i requests', (_, count, delayMs, isAutomatic) => {
+  const [crash, ...rest] = failoverEvents(END);
+  const events = [{ ...crash, wallAt: new Date(END - 1_900 - delayMs).toISOString() }, ...rest];
+  const audit = Array.from({ length: count }, (__, at) => request('request.answered', END + at, 'POST /reload: 202'));
+  expect(timelineOf(storedEventsOf([events, audit])).changes).toMatchObject([{ isAutomatic }]);
+});
+
+test('the timeline words every request that the audit records', () => {
+  const { paths } = JSON.parse(readFileSync('openapi.json', 'utf8')) as { paths: Record<string, object> };
+  const entries = Object.entries(paths).flatMap(([path, methods]) =>
+    ['post', 'put', 'patch', 'delete']
+      .filter((method) => method in methods && path !== '/failsafe')
+      .map((method) => `${method.toUpperCase()} ${path.replaceAll(/\{\w+\}/g, 'x')}: 200`),
+  );
+  const shown = timelineOf(storedEventsOf([entries.map((text) => request('request.answered', END, text))])).entries;
+  expect(shown.map(({ text }) => text).filter((text) => entries.includes(text))).toEqual([]);
+  expect(shown.length).toBeGreaterThan(50);
+});
+
 test('secrets in an event are masked', () => {
   const event = { ...request('job.failed', END, 'cannot connect: password=hunter2'), evidence: { token: 'hunter3' } };
   const timeline = timelineOf(storedEventsOf([[event]]));
@@ -84,6 +108,10 @@ test.each([
     'pg1 refused a request to switch over: leader name does not match',
   ],
   ['PATCH /config ttl, pause: 503', 'pg1 could not complete a request to change the configuration (ttl, pause)'],
+  ['PATCH /config pause=true: 200', 'pg1 accepted a request to pause automatic failover'],
+  ['PATCH /config pause=false: 200', 'pg1 accepted a request to resume automatic failover'],
+  ['PATCH /config pause: 200', 'pg1 accepted a request to pause or resume automatic failover'],
+  ['POST /kornak/cache/preparation/warming: 200', 'pg1 accepted a request to warm its cache before a planned stop'],
   ['POST /reload: 202', 'pg1 accepted a request to reload the configuration'],
   ['POST /unknown: 200', 'POST /unknown: 200'],
 ])('the timeline words %s', (stored, shown) => {

@@ -1,48 +1,78 @@
 import { expect, test } from 'vitest';
-import {
-  availabilityOf,
-  emptyHistory,
-  timeText,
-  WINDOW_MS,
-  withGap,
-  withOutage,
-} from '../../../src/features/probe/history.ts';
-import { probeStatus } from '../../../src/features/probe/current-status.ts';
+import { reportedHistory } from '../../../src/features/probe/current-status.ts';
+import { emptyHistory, timeText, withObservation, withWholeOutages } from '../../../src/features/probe/history.ts';
 import type { ProbeHistory } from '../../../src/features/probe/status.ts';
 
-const opened = (history: ProbeHistory, atMs: number) =>
-  withOutage(history, { started_at: timeText(atMs), cause: 'test' }, atMs);
-const outage = (history: ProbeHistory, fromMs: number, toMs: number) =>
-  withOutage(opened(history, fromMs), undefined, toMs);
+/** Times are in seconds. */
+function fails(history: ProbeHistory, at: number, { previous = at, worked = at } = {}): ProbeHistory {
+  const failing = { sinceMs: 1000 * at, workedMs: 1000 * worked, cause: 'test' };
+  return withObservation(history, { atMs: 1000 * at, previousMs: 1000 * previous, failing });
+}
 
-test('only the part of an outage in the last 24 hours counts, and an open one counts until now', () => {
-  const history = opened(outage(emptyHistory(0), 1_000, 9_000), WINDOW_MS);
-  expect(availabilityOf(history, WINDOW_MS + 6_000)).toMatchObject({ observedMs: WINDOW_MS, downMs: 9_000 });
-  expect(availabilityOf(history, WINDOW_MS + 10_000).outages).toHaveLength(1);
+function works(history: ProbeHistory, at: number, previous = at): ProbeHistory {
+  return withObservation(history, { atMs: 1000 * at, previousMs: 1000 * previous });
+}
+
+function secondsOf(history: ProbeHistory | undefined): string {
+  const text = (periods: ProbeHistory['outages'] | ProbeHistory['gaps'] = []): string =>
+    periods.map((it) => [it.started_at, it.ended_at].map((at) => at && Date.parse(at) / 1000).join('-')).join(' ');
+  const { outages, gaps } = history ? withWholeOutages(history) : { outages: [], gaps: [] };
+  return `down ${text(outages)}; unknown ${text(gaps)}`;
+}
+
+const NEW = emptyHistory(0);
+
+test.each([
+  ['begins at a recent success', works(fails(NEW, 10, { worked: 9 }), 12), 'down 9-12; unknown '],
+  ['includes the time since an older success', works(fails(NEW, 10, { worked: 5 }), 12), 'down 5-12; unknown 5-10'],
+  [
+    'includes the time without a prober before it',
+    works(fails(NEW, 24, { previous: 10 }), 68),
+    'down 10-68; unknown 10-24',
+  ],
+  ['includes the time without a prober after it', works(fails(NEW, 10), 62, 39), 'down 10-62; unknown 39-62'],
+  [
+    'lasts through a time without a prober',
+    works(fails(fails(NEW, 10), 99, { previous: 11 }), 102),
+    'down 10-102; unknown 11-99',
+  ],
+  ['lasts through a handover', works(fails(fails(NEW, 10), 27, { previous: 20 }), 30), 'down 10-30; unknown '],
+  ['does not include a later gap', works(works(fails(NEW, 10), 12), 30, 13), 'down 10-12; unknown 13-30'],
+  ['is not made by a quick handover', works(NEW, 13, 10), 'down ; unknown '],
+])('an outage %s', (_, history, expected) => {
+  expect(secondsOf(history)).toBe(expected);
+  expect(secondsOf(withWholeOutages(history))).toBe(expected);
 });
 
-test('time without a prober is neither available nor down', () => {
-  const history = withGap(opened(emptyHistory(0), 10_000), 20_000, 80_000);
-  expect(availabilityOf(history, 100_000)).toMatchObject({ observedMs: 40_000, downMs: 10_000 });
+test('the pieces that 0.13.0 stored are reported as one outage', () => {
+  const period = (fromMs: number, toMs: number) => ({ started_at: timeText(fromMs), ended_at: timeText(toMs) });
+  const outages = [period(10_000, 10_115), period(98_530, 102_000)].map((it) => ({ ...it, cause: 'test' }));
+  expect(secondsOf({ ...NEW, outages, gaps: [period(10_115, 98_000)] })).toBe('down 10-102; unknown 10.115-98');
 });
 
-test('the time since the last prober stopped is not available either', () => {
-  const values = new Map<string, Record<string, unknown>>([
-    ['history', emptyHistory(0)],
-    ['state', { version: 1, written_at: timeText(5_000), endpoints: [] }],
+test.each([
+  ['no member probes', NEW, {}, false, 'down ; unknown 5-100'],
+  ['no member probes during an outage', fails(NEW, 3), {}, false, 'down 3-; unknown 5-100'],
+  ['the prober cannot log in', NEW, { unobserved_since: timeText(2_000) }, true, 'down ; unknown 2-100'],
+])('the time is unknown while %s', (_, ...[history, more, hasProber, expected]) => {
+  const values = new Map<string, Record<string, unknown> | undefined>([
+    ['history', history],
+    ['state', { version: 1, written_at: timeText(5_000), endpoints: [], ...more }],
+    ['prober', hasProber ? { member: 'a' } : undefined],
   ]);
-  const { history } = probeStatus({ get: (key) => ({ key, value: values.get(key) ?? {}, revision: 1 }) }, 100_000);
-  expect(history && availabilityOf(history, 100_000).observedMs).toBe(5_000);
+  const get = (key: string) => {
+    const value = values.get(key);
+    return value && { key, value, revision: 1 };
+  };
+  expect(secondsOf(reportedHistory({ get }, 0, 100_000))).toBe(expected);
 });
 
-test('a flapping cluster keeps a bounded history, and its true availability', () => {
-  let history = emptyHistory(0);
-  for (let atMs = 0; atMs < 600_000; atMs += 2_000) history = outage(history, atMs + 1_000, atMs + 2_000);
-  expect(history.outages).toHaveLength(100);
-  expect(availabilityOf(history, 600_000)).toMatchObject({ observedMs: 200_000, downMs: 100_000 });
+test('a flapping cluster keeps a bounded history, which starts after the outages that it has dropped', () => {
+  let history = NEW;
+  for (let at = 0; at < 600; at += 2) history = works(fails(history, at + 1), at + 2);
+  expect([history.outages.length, history.since]).toEqual([100, timeText(400_000)]);
 });
 
 test('a prober whose clock is behind records no negative or overlapping outage', () => {
-  const history = outage(outage(emptyHistory(0), 5_000, 9_000), 6_000, 7_000);
-  expect(availabilityOf(history, 10_000).downMs).toBe(4_000);
+  expect(secondsOf(works(fails(works(fails(NEW, 5), 9), 6), 7))).toBe('down 5-9; unknown ');
 });

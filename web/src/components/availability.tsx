@@ -1,40 +1,40 @@
 import { useState } from 'preact/hooks';
 import { durationText } from '../../../src/core/model/units.ts';
-import { dateTime, DAY_MS, heading } from '../format.ts';
-import type { Availability, OutageHistory, Period, Report } from '../protocol.ts';
+import {
+  type AvailabilitySummary,
+  type Interruption,
+  isOutage,
+  lengthOf,
+  liveAvailability,
+  WINDOW_MS,
+} from '../availability.ts';
+import { clock, dateTime, sentence, TIME_ZONE } from '../format.ts';
+import type { Live } from '../live.ts';
+import type { Availability, Span } from '../protocol.ts';
 import { Card, Facts, Table, WhenLoaded } from './layout.tsx';
 import { Status } from './status.tsx';
 
-const COLUMNS = [{ title: 'Outage' }, { title: 'No writes for' }, { title: 'Cause', class: 'cause' }];
+const COLUMNS = [{ title: 'From' }, { title: 'No writes for' }, { title: 'Cause', class: 'cause' }];
 const SHOWN_AT_FIRST = 5;
 
-interface HistoryProps {
-  readonly history: OutageHistory;
-  readonly now: number;
-}
+type Summary = AvailabilitySummary & { readonly now: number };
 
-export function AvailabilityCard({
-  report,
-  now,
-}: {
-  readonly report: Report<Availability> | undefined;
-  readonly now: number;
-}) {
-  const { state, value, failure, at = now } = report ?? {};
+export function AvailabilityCard({ live }: { readonly live: Live }) {
+  const { state, value, failure } = live.reports?.availability ?? {};
+  const summary = liveAvailability(live);
   return (
-    <Card title="Availability for writes" aside={state === 'ok' ? value && <Endpoints {...value} /> : undefined}>
+    <Card
+      title="Availability for writes"
+      aside={state === 'ok' ? value && <Endpoints {...value} summary={summary} /> : undefined}
+    >
       {state === 'off' ? (
         <p class="muted">
           The client probe is off. Set <code>kornak.probe.enabled</code> to measure availability.
         </p>
       ) : (
         <WhenLoaded data={{ value, failure }}>
-          {({ history }) =>
-            history ? (
-              <History history={history} now={at} />
-            ) : (
-              <p class="muted">The client probe has not reached a primary.</p>
-            )
+          {() =>
+            summary ? <History {...summary} /> : <p class="muted">The client probe has not reached a primary.</p>
           }
         </WhenLoaded>
       )}
@@ -42,8 +42,15 @@ export function AvailabilityCard({
   );
 }
 
-function Endpoints({ prober, endpoints, working, history }: Availability) {
+function Endpoints({
+  prober,
+  endpoints,
+  working,
+  history,
+  summary,
+}: Availability & { readonly summary: Summary | undefined }) {
   if (prober === undefined) return <Status level="warning">No member is probing</Status>;
+  if (summary?.isUnknownNow === true) return <Status level="warning">{prober} cannot tell whether writes work</Status>;
   const isDown = history?.outages.some(({ to }) => to === undefined) === true;
   return (
     <Status level={isDown ? 'critical' : working > 0 && working === endpoints ? 'ok' : 'warning'}>
@@ -52,61 +59,86 @@ function Endpoints({ prober, endpoints, working, history }: Availability) {
   );
 }
 
-function History({ history, now }: HistoryProps) {
+function History(summary: Summary) {
   const [showsAll, setShowsAll] = useState(false);
-  const { observedMs, downMs, outages } = history;
-  const planned = outages.filter((outage) => outage.planned !== undefined).length;
-  const shown = showsAll ? outages : outages.slice(0, SHOWN_AT_FIRST);
-  // Rounding up could show 100% beside an outage.
-  const percent = observedMs === 0 ? '–' : `${Math.floor(1e5 * Math.max(0, 1 - downMs / observedMs)) / 1e3}%`;
+  const { interruptions } = summary;
+  const shown = showsAll ? interruptions : interruptions.slice(0, SHOWN_AT_FIRST);
   return (
     <div class="availability">
-      <Facts
-        items={[
-          ['Available', percent, `of ${observedMs < DAY_MS ? durationText(observedMs) : '24 h'}`],
-          ['Outages', outages.length, planned > 0 ? `${planned} planned` : undefined],
-          ['Downtime', downMs === 0 ? 'None' : durationText(downMs)],
-        ]}
-      />
-      <Strip history={history} now={now} />
-      {outages.length > 0 && (
-        <Table label="Outages" columns={COLUMNS} rows={shown.map((each) => outageCells(each, now))} />
-      )}
-      {outages.length > SHOWN_AT_FIRST && (
+      <Totals {...summary} />
+      <Strip {...summary} />
+      {shown.length > 0 && <Table label="Outages" columns={COLUMNS} rows={shown.map(cellsOf)} />}
+      {interruptions.length > SHOWN_AT_FIRST && (
         <button type="button" class="button" aria-expanded={showsAll} onClick={() => setShowsAll(!showsAll)}>
-          {showsAll ? 'Show fewer' : `Show all ${outages.length} outages`}
+          {showsAll ? 'Show fewer' : `Show all ${interruptions.length}`}
         </button>
       )}
     </div>
   );
 }
 
-function Strip({ history: { since, gaps, outages, observedMs }, now }: HistoryProps) {
-  const agoPercent = (at: number): number => Math.min(100, Math.max(0, (100 * (now - at)) / DAY_MS));
-  const part = (kind: string, { from, to = now }: Period) => (
+function Totals({ from, now, availableMs, downMs, unknownMs, interruptions }: Summary) {
+  const outages = interruptions.filter(isOutage);
+  const planned = outages.filter((outage) => outage.planned !== undefined).length;
+  const unknownDownMs = lengthOf(
+    outages.flatMap(({ unknown }) => unknown),
+    from,
+  );
+  // Rounding up could show 100% beside an outage.
+  const percent = `${Math.floor((1e5 * availableMs) / (now - from)) / 1e3}%`;
+  const span = now - from < WINDOW_MS ? durationText(now - from) : '24 h';
+  const none = unknownMs > 0 ? 'None seen' : 'None';
+  return (
+    <Facts
+      items={[
+        ['Available', now > from ? percent : '–', unknownMs > 0 ? `or more, of ${span}` : `of ${span}`],
+        ['Outages', outages.length, planned > 0 ? `${planned} planned` : undefined],
+        [
+          'Downtime',
+          downMs === 0 ? none : durationText(downMs),
+          unknownDownMs > 0 ? `at most, with ${durationText(unknownDownMs)} not observed` : undefined,
+        ],
+        ['Unknown', unknownMs === 0 ? 'None' : durationText(unknownMs), unknownMs > 0 ? 'not observed' : undefined],
+      ]}
+    />
+  );
+}
+
+function Strip({ from: since, now, interruptions, unknownMs }: Summary) {
+  const agoPercent = (at: number): number => Math.min(100, Math.max(0, (100 * (now - at)) / WINDOW_MS));
+  const part = (kind: string, { from, to }: Span) => (
     <span class={kind} style={{ right: `${agoPercent(to)}%`, width: `${agoPercent(from) - agoPercent(to)}%` }} />
   );
+  const outages = interruptions.filter(isOutage);
   return (
     <div>
       <div class="uptime" role="img" aria-label={`Timeline of the last 24 hours. Outages: ${outages.length}.`}>
-        {part('up', { from: since })}
-        {gaps.map((gap) => part('unobserved', gap))}
+        {part('up', { from: since, to: now })}
         {outages.map((outage) => part('down', outage))}
+        {interruptions.flatMap(({ unknown }) => unknown).map((gap) => part('unobserved', gap))}
       </div>
       <p class="uptime-axis muted">
         <span>24 h ago</span>
-        {observedMs < DAY_MS && <span>Gray: not observed</span>}
+        <span>
+          {(unknownMs > 0 || now - since < WINDOW_MS) && 'Gray: not observed. '}Times are in {TIME_ZONE}.
+        </span>
         <span>Now</span>
       </p>
     </div>
   );
 }
 
-function outageCells({ from, to, cause, planned }: OutageHistory['outages'][number], now: number) {
-  const length = durationText(Math.max(0, (to ?? now) - from));
+function cellsOf({ from, to, isOver, cause, planned, unknown }: Interruption) {
+  const length = `${unknown.length > 0 ? 'Up to ' : ''}${durationText(to - from)}`;
+  const unobserved = unknown.map((it) => `${clock(it.from)} to ${clock(it.to)} (${durationText(it.to - it.from)})`);
+  const notObserved = `Not observed from ${unobserved.join(', and from ')}.`;
+  if (cause === undefined) return [dateTime(from), 'Unknown', notObserved];
   return [
     dateTime(from),
-    to === undefined ? <Status level="critical">{length} so far</Status> : length,
-    planned === undefined ? heading(cause) : `Planned ${planned}`,
+    isOver ? length : <Status level="critical">{length} so far</Status>,
+    <>
+      {planned === undefined ? sentence(cause) : `Planned ${planned}.`}
+      {unknown.length > 0 && <p class="muted note">{notObserved}</p>}
+    </>,
   ];
 }

@@ -1,30 +1,36 @@
 // The two durations of a leader change: what clients saw, and what the agents' steps took.
 import { durationText } from '../../../src/core/model/units.ts';
+import { type Interruption, interruptionsOf, lengthOf, liveAvailability } from '../availability.ts';
 import type { Live } from '../live.ts';
-import type { LeaderChange, Period } from '../protocol.ts';
+import type { LeaderChange } from '../protocol.ts';
 
-/** The probe learns of a short leader change only after it, and another member's clock may differ. */
-const NOTICED_WITHIN_MS = 2_000;
+/** The clocks of the members may differ by this much. */
+const SKEW_MS = 2_000;
 
 export function ChangeFigures({ change, live }: { readonly change: LeaderChange; readonly live: Live }) {
-  const clients = clientsText(change, live.reports?.availability.value?.history?.outages ?? []);
+  const interruptions = interruptionsOf(change, liveAvailability(live)?.interruptions ?? []);
   return (
     <span class="change-figures">
-      {clients !== undefined && <b>{clients}</b>}
+      {interruptions.length > 0 && <b>{clientsText(interruptions)}</b>}
       <span class="muted">
-        {change.kind === 'switchover' ? 'Start' : 'Failure'} to promotion: {durationText(change.totalMs)}
+        {startName(change, interruptions)} to promotion: {durationText(change.totalMs)}
       </span>
     </span>
   );
 }
 
-/** Words the outage that the availability card lists for this change. Undefined if the probe has recorded none. */
-function clientsText({ at, totalMs, kind }: LeaderChange, newestFirst: readonly Period[]): string | undefined {
-  const startMs = at - totalMs;
-  const outage = newestFirst.find(({ from, to = Infinity }) => from <= at + NOTICED_WITHIN_MS && to >= startMs);
-  if (outage === undefined) return undefined;
-  if (outage.to === undefined) return 'Clients cannot write yet';
-  // A primary fails between two attempts of the probe.
-  const precision = kind === 'failover' && outage.from > startMs ? 'at least' : 'about';
-  return `Clients could not write for ${precision} ${durationText(outage.to - outage.from)}`;
+function clientsText(interruptions: readonly Interruption[]): string {
+  const unknownMs = lengthOf(interruptions.flatMap(({ unknown }) => unknown));
+  const length = durationText(lengthOf(interruptions));
+  if (unknownMs > 0) return `Clients could not write for up to ${length} (${durationText(unknownMs)} not observed)`;
+  return interruptions.every(({ isOver }) => isOver)
+    ? `Clients could not write for about ${length}`
+    : 'Clients cannot write yet';
+}
+
+/** The members' first step is not the failure if they have recorded none, or if the outage may have begun earlier. */
+function startName({ kind, at, totalMs, isStartKnown }: LeaderChange, interruptions: readonly Interruption[]): string {
+  if (kind === 'switchover') return 'Start';
+  const isLate = interruptions.some(({ from }) => from < at - totalMs - SKEW_MS);
+  return isStartKnown && !isLate ? 'Failure' : 'First recorded step';
 }

@@ -1,5 +1,5 @@
 // Formats a leader change with one line for each step.
-import type { FailoverChain, Link, LinkName } from '../../../core/explain/failover-chain.ts';
+import { type FailoverChain, isStartKnown, type Link, type LinkName } from '../../../core/explain/failover-chain.ts';
 
 const NAME_WIDTH = 12;
 
@@ -9,10 +9,14 @@ export function chainLines({ links, totalMs, detectionMs, longest, isSwitchover 
   const head = `${'step'.padEnd(NAME_WIDTH)}  ${'at'.padEnd(12)}  ${'after'.padStart(10)}  ${'on'.padEnd(memberWidth)}  rule`;
   const rows = links.map((link) => lineOf(label(link.name), link, memberWidth));
   const total = links.length < 2 ? [] : [`Total${isSwitchover ? ' (planned switchover)' : ''}: ${seconds(totalMs)}`];
+  const unknown =
+    total.length === 0 || isStartKnown({ links })
+      ? []
+      : ['Unknown: how long the cluster had no primary before the first step, because no member recorded the failure'];
   const detection = detectionMs === undefined ? [] : [`Detection: ${seconds(detectionMs)} of that`];
   const worst =
     longest === undefined ? [] : [`Longest: ${label(longest.from)} to ${label(longest.to)}, ${seconds(longest.ms)}`];
-  return [head, ...rows, ...total, ...detection, ...worst, ...clockLine(links)];
+  return [head, ...rows, ...total, ...unknown, ...detection, ...worst, ...clockLine(links)];
 }
 
 function lineOf(name: string, { wallMs, member, rule, text, afterMs }: Link, memberWidth: number): string {

@@ -104,6 +104,7 @@ const CLIENTS: readonly Panel[] = [
   { title: 'Proxy up', expr: PROXY_UP, legend: '{{proxy}} on {{router}}' },
   { title: 'Clients waiting in PgBouncer', expr: clusterWide('proxy_clients_waiting', 'router'), legend: '{{router}}' },
   { title: 'PgBouncer paused', expr: clusterWide('proxy_paused', 'router'), legend: '{{router}}' },
+  { title: 'Availability unknown (not probed)', expr: `absent(${WRITABLE}) or vector(0)`, legend: 'unknown' },
 ];
 
 function perMember(title: string, expr: string, unit?: string): Panel {

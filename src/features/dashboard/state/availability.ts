@@ -1,9 +1,9 @@
 // The client probe's results, as the overview shows them.
-import { availabilityOf } from '../../probe/history.ts';
-import { LOAD_BALANCER, type Outage, type ProbeHistory, type ProbeStatus, VIRTUAL_IP } from '../../probe/status.ts';
-import type { Availability, Period } from '../protocol.ts';
+import { withWholeOutages } from '../../probe/history.ts';
+import { LOAD_BALANCER, type ProbeHistory, type ProbeStatus, VIRTUAL_IP } from '../../probe/status.ts';
+import type { Availability } from '../protocol.ts';
 
-export function shownAvailability({ prober, endpoints, history }: ProbeStatus, nowMs: number): Availability {
+export function shownAvailability({ prober, endpoints, history }: ProbeStatus): Availability {
   // Some networks never let a node reach its own load balancer.
   const used = endpoints.filter(({ state }) => state !== 'new');
   return {
@@ -13,7 +13,7 @@ export function shownAvailability({ prober, endpoints, history }: ProbeStatus, n
       virtualIp: countsOf(used.filter(({ host }) => host === VIRTUAL_IP)),
       loadBalancer: countsOf(used.filter(({ host }) => host === LOAD_BALANCER)),
     },
-    history: history && shownHistory(history, nowMs),
+    history: history && shownHistory(history),
   };
 }
 
@@ -21,16 +21,17 @@ function countsOf(endpoints: ProbeStatus['endpoints']): Pick<Availability, 'endp
   return { endpoints: endpoints.length, working: endpoints.filter(({ state }) => state === 'ok').length };
 }
 
-function shownHistory(history: ProbeHistory, nowMs: number): Availability['history'] {
-  const { outages, ...totals } = availabilityOf(history, nowMs);
+/** A member of 0.13.0 reports an outage in pieces. */
+function shownHistory(history: ProbeHistory): Availability['history'] {
+  const { since, gaps, outages } = withWholeOutages(history);
   return {
-    ...totals,
-    since: Date.parse(history.since),
-    gaps: history.gaps.map(periodOf),
-    outages: outages.map((outage) => ({ ...periodOf(outage), cause: outage.cause, planned: outage.planned })),
+    since: Date.parse(since),
+    gaps: gaps.map((gap) => ({ from: Date.parse(gap.started_at), to: Date.parse(gap.ended_at) })),
+    outages: outages.map(({ started_at: from, ended_at: to, cause, planned }) => ({
+      from: Date.parse(from),
+      to: to === null ? undefined : Date.parse(to),
+      cause,
+      planned,
+    })),
   };
-}
-
-function periodOf({ started_at: from, ended_at: to }: Pick<Outage, 'started_at' | 'ended_at'>): Period {
-  return { from: Date.parse(from), to: to === null ? undefined : Date.parse(to) };
 }

@@ -30,6 +30,8 @@ const INTERVAL_MS: Readonly<Record<Name, number>> = {
 };
 /** After a change in the cluster or a failure, a report is due this soon. */
 const SOON_MS = 3_000;
+/** The cure of a problem that a page shows must show soon too. */
+const UNSETTLED_MS = 5_000;
 const LOADING = { state: 'loading' } as const;
 
 export class ReportPoller {
@@ -102,7 +104,14 @@ export class ReportPoller {
     this.#running.add(name);
     this.#dueMs.set(name, performance.now() + INTERVAL_MS[name]);
     await (name === 'peers' ? this.#findPeers() : this.#refresh(name));
+    if (this.#isUnsettled(name))
+      this.#dueMs.set(name, Math.min(this.#dueMs.get(name) ?? 0, performance.now() + UNSETTLED_MS));
     this.#running.delete(name);
+  }
+
+  #isUnsettled(name: Name): boolean {
+    const { backups } = this.#reports;
+    return name === 'backups' && (backups.state === 'failed' || (backups.value?.problems.length ?? 0) > 0);
   }
 
   async #refresh(name: keyof Reports): Promise<void> {

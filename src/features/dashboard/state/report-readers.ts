@@ -69,7 +69,7 @@ export const REPORT_READERS: { readonly [Name in keyof Reports]: Reader<Name> } 
   },
   async availability(source, member) {
     const status = await requestStatus(source, member);
-    return status === 'off' ? undefined : shownAvailability(status, Date.now());
+    return status === 'off' ? undefined : shownAvailability(status);
   },
   async proxies(source, member) {
     const { proxies } = await callFeature(source, member, ROUTING_API.status);

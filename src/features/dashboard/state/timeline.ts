@@ -1,12 +1,14 @@
 // Turns the stored events and audit entries into the timeline, and groups them into leader changes.
 import {
   failoverChain,
+  isStartKnown,
   lastRoleChange,
   type LinkName,
   type RoleChange,
   type StoredEvent,
 } from '../../../core/explain/failover-chain.ts';
 import { textField } from '../../../core/layout/fields.ts';
+import { RETAINED_BYTES } from '../../../core/layout/journal.ts';
 import { withoutLikelySecrets } from '../../../core/settings/hidden-secrets.ts';
 import { masked } from '../../../core/settings/mask.ts';
 import { factsOf } from '../../../client/event-text.ts';
@@ -16,8 +18,12 @@ import type { AlertsStatus } from '../../alerts/status.ts';
 
 /** Beside the audit, of which etcd keeps 32 KiB. */
 const EVENTS_MAX = 300;
-/** A smaller audit has not lost an entry yet. */
-const SMALL_AUDIT_CHARS = 8 * 1024;
+/** The audit drops whole keys, of up to 8 KiB, so a smaller one has not lost an entry yet. */
+const SMALL_AUDIT_BYTES = RETAINED_BYTES.audit - 8 * 1024;
+/** What the key of an entry and its envelope add to it. */
+const STORED_ENTRY_BYTES = 100;
+/** Nobody notices a failure and asks for a failover this fast. */
+const PROMPT_MS = 10_000;
 const CHANGES_MAX = 20;
 /** How long before a leader change a request may have caused it. */
 const REQUEST_MS = 60_000;
@@ -134,6 +140,7 @@ function changeOf(change: RoleChange, events: readonly StoredEvent[]): LeaderCha
     durationMs: Math.max(0, Math.round(afterMs)),
   }));
   const request = requestBehind(change.taken.wallMs, startMs, events);
+  const isPrompt = isStartKnown({ links }) && totalMs <= PROMPT_MS;
   return {
     at: change.story.at(-1)?.wallMs ?? startMs,
     kind: isSwitchover ? 'switchover' : 'failover',
@@ -142,7 +149,8 @@ function changeOf(change: RoleChange, events: readonly StoredEvent[]): LeaderCha
     timeline,
     cause: masked((links.find(({ name }) => name !== 'last seen') ?? change.taken).text),
     actor: request && requesterOf(request),
-    isAutomatic: request === undefined && !isSwitchover && isAudited(startMs - REQUEST_MS, events),
+    isAutomatic: request === undefined && !isSwitchover && (isPrompt || isAudited(startMs - REQUEST_MS, events)),
+    isStartKnown: isStartKnown({ links }),
     totalMs: Math.max(0, Math.round(totalMs)),
     steps,
   };
@@ -151,7 +159,8 @@ function changeOf(change: RoleChange, events: readonly StoredEvent[]): LeaderCha
 /** Whether the audit still has every request since that time. */
 function isAudited(sinceMs: number, events: readonly StoredEvent[]): boolean {
   const audit = events.filter(isRequest);
-  return audit.some(({ wallMs }) => wallMs <= sinceMs) || JSON.stringify(audit).length < SMALL_AUDIT_CHARS;
+  const bytes = JSON.stringify(audit).length + audit.length * STORED_ENTRY_BYTES;
+  return audit.some(({ wallMs }) => wallMs <= sinceMs) || bytes < SMALL_AUDIT_BYTES;
 }
 
 /** The request for a leader change that was still unanswered when the change began. */
