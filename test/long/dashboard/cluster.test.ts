@@ -1,11 +1,8 @@
 // The remaining actions, an etcd outage and `kornakctl dashboard`, in Chromium against a real cluster.
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { DASHBOARD_ERRORS } from '../../../src/errors/features/dashboard.ts';
 import { bootstrapWithBackups } from '../../../lab/backup/repository.ts';
-import { launch } from '../../../src/local/process/launch.ts';
 import { backupsReady, HAS_PGBACKREST } from '../../support/backups.ts';
 import {
   chromiumMissing,
@@ -17,7 +14,7 @@ import {
   screenshot,
 } from '../../support/browser.ts';
 import { LONG_LEASE, shareCluster, startMembers } from '../../support/cluster-fixtures.ts';
-import { dashboardCluster, dashboardUrl, PASSWORD } from '../../support/dashboard-cluster.ts';
+import { dashboardCluster, dashboardUrl, localDashboard, PASSWORD } from '../../support/dashboard-cluster.ts';
 import { expectEvent } from '../../support/events.ts';
 import { PASSWORDS, type TestCluster, until } from '../../support/kornak-cluster.ts';
 
@@ -95,16 +92,7 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard of a real cluster'
   });
 
   test('pauses, resumes and reinitializes through kornakctl dashboard', async () => {
-    const member = cluster.member('pg1');
-    const logFile = join(cluster.dir, 'kornakctl-dashboard.log');
-    const command = member.product.ctl(member.file, 'dashboard', '--operator', '--port', '0');
-    const program = launch({ command, logFile, orphanSignal: 'KILL' });
-    onTestFinished(() => program.signal('SIGKILL'));
-    const [, url, user, password] = await until(
-      'kornakctl prints the login',
-      async () =>
-        /(http:\S+)\nLog in as (\S+) with the password (\S+)/.exec(await readFile(logFile, 'utf8')) ?? undefined,
-    );
+    const { program, url, user, password } = await localDashboard(cluster);
     const page = await visit(url, user, password);
     await openPage(page, 'Actions');
     await perform(page, 'Pause…', 'Pause');

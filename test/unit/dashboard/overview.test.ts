@@ -20,6 +20,19 @@ async function overviewAfter(change: (cluster: MockCluster, hub: Hub) => unknown
 
 const DEAD = { answers: false, hasKey: false };
 
+test.each([
+  ['no standby is left', {}, ['pg2', 'pg3'], true],
+  ['a standby is left', {}, ['pg3'], false],
+  ['strict mode is on', { synchronous_mode_strict: true }, ['pg2', 'pg3'], false],
+] as const)('whether continue-alone is offered if %s', async (_, config, stopped, isOffered) => {
+  const overview = await overviewAfter((it) => {
+    it.setConfig({ synchronous_mode: true, kornak: { require_standby: true }, ...config });
+    it.members.pg1.data = { kornak: { protocol: 1, can: ['require-standby'] } };
+    for (const name of stopped) Object.assign(it.members[name], DEAD);
+  });
+  expect(overview.mayContinueAlone).toBe(isOffered);
+});
+
 describe('the sentence about health and data loss', () => {
   test.each<[string, (cluster: MockCluster) => unknown, string, string]>([
     ['a synchronous standby', () => undefined, 'ok', 'The cluster is healthy, and a failover now would lose no data.'],

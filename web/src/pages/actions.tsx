@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { ALONE_TEXT, ContinueAloneButton } from '../actions/continue-alone.tsx';
 import { ActionButton, obstacleOf } from '../actions/dialog.tsx';
 import { OperationProgress, OperationState } from '../actions/operation.tsx';
 import { Icon } from '../components/icon.tsx';
@@ -31,6 +32,11 @@ export function ActionsPage(props: PageProps) {
       {session.role !== 'operator' && <Notice level="info" title={obstacleOf(props) ?? ''} />}
       <Card title="Actions" aside="Each action shows its plan before it changes anything.">
         <ul class="actions">
+          {overview.mayContinueAlone && (
+            <Row title="Continue alone" text={ALONE_TEXT}>
+              <ContinueAloneButton overview={overview} />
+            </Row>
+          )}
           <Switchover overview={overview} />
           <Restart overview={overview} />
           <Maintenance overview={overview} />

@@ -1,4 +1,5 @@
 import { sizeText } from '../../../src/core/model/units.ts';
+import { ContinueAloneCard } from '../actions/continue-alone.tsx';
 import { AvailabilityCard } from '../components/availability.tsx';
 import { ChangeFigures } from '../components/change-figures.tsx';
 import { Icon } from '../components/icon.tsx';
@@ -27,7 +28,7 @@ const MEMBER_COLUMNS = [
 ];
 
 export function OverviewPage({ live, overview }: PageProps) {
-  const { proxies, sites, availability, resources } = live.reports ?? {};
+  const { proxies, sites, resources } = live.reports ?? {};
   const hasProblems = overview.problems.some(({ level }) => level !== 'info');
   const problems = <Problems problems={overview.problems} live={live} />;
   const rows = overview.members.map((member) =>
@@ -39,6 +40,7 @@ export function OverviewPage({ live, overview }: PageProps) {
   return (
     <>
       <Headline verdict={overview.verdict} live={live} />
+      {overview.mayContinueAlone && <ContinueAloneCard overview={overview} />}
       {hasProblems && problems}
       <Card title="Topology" aside={<ProxyNote report={proxies} />}>
         <Topology overview={overview} reports={live.reports} />
@@ -47,7 +49,7 @@ export function OverviewPage({ live, overview }: PageProps) {
         <Table label="Members" columns={MEMBER_COLUMNS} rows={rows} />
       </Card>
       {!hasProblems && problems}
-      <AvailabilityCard report={availability} now={live.now} />
+      <AvailabilityCard live={live} />
       {overview.members.some(({ site }) => site !== undefined) && <Sites report={sites} now={live.now} />}
     </>
   );

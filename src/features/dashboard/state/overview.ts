@@ -2,6 +2,7 @@
 import { type Contender, contenders } from '../../../core/explain/candidates.ts';
 import { whyNoPrimary } from '../../../core/explain/no-primary.ts';
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
+import { leaderHoldsCommits } from '../../../core/model/alone.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import type { PeerStatus } from '../../../core/model/observation.ts';
 import { seen, type Seen, unknown } from '../../../core/model/seen.ts';
@@ -12,7 +13,7 @@ import { HOST_ERRORS } from '../../../errors/features/host.ts';
 import { type ConditionName, CONDITIONS } from '../../health/catalog.ts';
 import { leaderOf, memberIn, primariesOf, type Snapshot } from '../../health/snapshot.ts';
 import { verdictOf } from '../../health/verdict.ts';
-import type { MemberRow, Overview, Quorum, Reports, Verdict } from '../protocol.ts';
+import type { Issue, MemberRow, Overview, Quorum, Reports, Verdict } from '../protocol.ts';
 import { memberRows } from './members.ts';
 import { LIVE, type OpenProblem, openProblems, problemList } from './problems.ts';
 
@@ -70,10 +71,11 @@ export function overviewOf(sources: Sources): Overview {
     LIVE.filter((name) => name !== 'multiple_primaries' || !sources.mayStraddleSwitchover),
   );
   const verdict = headlineOf({ ...sources, view: snapshot.view, quorum, config, members, leader, field });
+  const problems = problemList(live, snapshot, reports);
   const isChecking = [reports.alerts, reports.findings].some((report) => report?.state === 'loading');
   return {
     verdict: isChecking && verdict.level === 'ok' ? CHECKING : verdict,
-    problems: problemList(live, snapshot, reports),
+    problems,
     isChecking,
     leader: leaderName,
     members,
@@ -83,9 +85,18 @@ export function overviewOf(sources: Sources): Overview {
       .map(({ name }) => name),
     synchronousMode: config.synchronousMode,
     isPaused: config.paused,
+    mayContinueAlone: mayContinueAlone(snapshot, members, problems),
     etcd: etcdOf(sources, quorum),
     configRevision: view?.config.revision ?? 0,
   };
+}
+
+function mayContinueAlone({ view }: Snapshot, members: readonly MemberRow[], problems: readonly Issue[]): boolean {
+  const isBlocked = problems
+    .flatMap((it) => [it, ...(it.consequences ?? [])])
+    .some(({ subject }) => subject?.startsWith('commits_blocked/'));
+  const hasStandby = members.some(({ mode }) => mode === 'sync' || mode === 'quorum');
+  return isBlocked && !hasStandby && leaderHoldsCommits(view) && view?.config.value?.synchronousModeStrict === false;
 }
 
 function etcdOf({ snapshot: { view, members }, etcdSeenAt }: Sources, quorum: Quorum | undefined): Overview['etcd'] {
