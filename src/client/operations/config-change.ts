@@ -12,6 +12,7 @@ import { changedPaths } from '../../core/config-change/changed-paths.ts';
 import { decodeDynamicConfig } from '../../core/settings/dynamic-config.ts';
 import { withoutSecrets, withSecretsOf } from '../../core/settings/hidden-secrets.ts';
 import { newRefusals, operationRefusals } from '../../core/config-change/new-refusals.ts';
+import { masked } from '../../core/settings/mask.ts';
 import type { SettingMap } from '../../core/settings/read-settings.ts';
 import { settingProblemToText } from '../../core/settings/setting-problem.ts';
 import { firstToTry, type Means } from '../../core/config-change/settings-trial.ts';
@@ -139,10 +140,13 @@ async function tryServerSettings(
   const others = mayDiffer(first, after) ? await hugePagesOfOthers(member, view, after, client) : [];
   observer?.progress(undefined);
   const trials = [first, ...others];
-  const failed = trials.filter(hasFailed).map(({ name }) => name);
+  const failed = trials.filter(hasFailed);
+  const reasons = failed.flatMap(({ checks }) => checks.map(asRefused).filter(({ outcome }) => outcome === 'refused'));
+  const detail = firstFew([...new Set(reasons.map(({ text = '' }) => masked(text)))]).join('; ');
+  const name = failed.map((trial) => trial.name).join(', ');
   return {
     report: trials.flatMap(trialReport),
-    refusal: failed.length === 0 ? undefined : CTL_ERRORS.trialFailed({ name: failed.join(', ') }),
+    refusal: failed.length === 0 ? undefined : CTL_ERRORS.trialFailed({ name, detail }),
   };
 }
 

@@ -86,7 +86,7 @@ export const OPERATIONS_ERRORS = {
   }),
   trialFailed: defineError({
     code: 'KN2215',
-    message: 'the configuration was not changed: it failed validation on {name}',
+    message: 'the configuration was not changed: it failed validation on {name}: {detail}',
     hint: 'correct the values reported above, or pass --no-trial to write them anyway',
   }),
   overriddenLocally: defineError({
