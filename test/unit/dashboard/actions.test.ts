@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { ALONE_ERRORS } from '../../../src/errors/alone.ts';
 import { CTL_ERRORS } from '../../../src/errors/ctl.ts';
 import { emptyStatus } from '../../../src/features/backup/report.ts';
 import { DASHBOARD_ERRORS } from '../../../src/errors/features/dashboard.ts';
@@ -47,6 +48,7 @@ async function operationsOn(cluster: MockCluster) {
 test.each<[string, Action, string]>([
   ['a leader that has changed', { ...SWITCHOVER, leader: 'pg3' }, CTL_ERRORS.notTheLeader.code],
   ['reinitializing the leader', { kind: 'reinitialize', member: 'pg1' }, CTL_ERRORS.noMatchingMember.code],
+  ['a needless continue-alone', { kind: 'continue-alone', leader: 'pg1' }, ALONE_ERRORS.notRequired.code],
   ['resuming a cluster that is not paused', { kind: 'resume' }, CTL_ERRORS.notPaused.code],
   ['a configuration that is not YAML', { kind: 'edit-config', yaml: 'a: [', revision: 1 }, CTL_ERRORS.invalidYaml.code],
   ['an invalid value', { kind: 'edit-config', yaml: 'ttl: soon', revision: 1 }, CTL_ERRORS.invalidChange.code],
@@ -167,6 +169,7 @@ test('a value that a member would replace is shown as refused', async () => {
   const planned = await plan({ kind: 'edit-config', yaml: 'postgresql: {parameters: {work_mem: lots}}', revision: 1 });
   expect(planned.validation?.at(-1)).toMatch(/ refused +work_mem: lots: must be a number$/);
   expect(planned.refusal?.code).toBe(CTL_ERRORS.trialFailed.code);
+  expect(planned.refusal?.message).toMatch(/work_mem: lots: must be a number$/);
   expect(planned.refusal?.hint).not.toContain('--no-trial');
 });
 

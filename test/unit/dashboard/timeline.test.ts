@@ -83,7 +83,7 @@ test('the timeline words every request that the audit records', () => {
   const { paths } = JSON.parse(readFileSync('openapi.json', 'utf8')) as { paths: Record<string, object> };
   const entries = Object.entries(paths).flatMap(([path, methods]) =>
     ['post', 'put', 'patch', 'delete']
-      .filter((method) => method in methods && path !== '/failsafe')
+      .filter((method) => method in methods && !['/failsafe', '/wakeup'].includes(path))
       .map((method) => `${method.toUpperCase()} ${path.replaceAll(/\{\w+\}/g, 'x')}: 200`),
   );
   const shown = timelineOf(storedEventsOf([entries.map((text) => request('request.answered', END, text))])).entries;

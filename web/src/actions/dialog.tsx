@@ -129,7 +129,9 @@ function ActionDialog({
         {started === undefined && (
           <button
             type="button"
-            class={['reinitialize', 'session'].includes(action.kind) ? 'button danger' : 'button primary'}
+            class={
+              ['reinitialize', 'session', 'continue-alone'].includes(action.kind) ? 'button danger' : 'button primary'
+            }
             disabled={!isRunnable(plan) || live.isStale}
             onClick={() => void confirm()}
           >

@@ -12,6 +12,7 @@ const ACTION = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('reinitialize'), member: NAME }),
   z.object({ kind: z.literal('pause') }),
   z.object({ kind: z.literal('resume') }),
+  z.object({ kind: z.literal('continue-alone'), leader: NAME }),
   z.object({ kind: z.literal('backup'), type: z.enum(['full', 'diff', 'incr']) }),
   z.object({
     kind: z.literal('session'),

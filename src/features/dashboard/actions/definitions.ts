@@ -12,6 +12,7 @@ import {
   runConfigChange,
   validateOnMember,
 } from '../../../client/operations/config-change.ts';
+import { planAlone, runAlone } from '../../../client/operations/continue-alone.ts';
 import { awaitPause, type PauseAction, planPause, runPause } from '../../../client/operations/pause.ts';
 import { type RunOptions, runRecorded } from '../../../client/operations/recorded.ts';
 import { awaitSpare } from '../../../client/operations/await-spare.ts';
@@ -29,7 +30,9 @@ import type { OperationRequest, RunningOperation } from '../../../client/record/
 import { leaderMember } from '../../../core/layout/decode-cluster.ts';
 import type { ClusterView } from '../../../core/model/cluster.ts';
 import type { TaskRecord } from '../../../core/model/task.ts';
+import type { OperationRecord } from '../../../core/operations/record.ts';
 import { masked } from '../../../core/settings/mask.ts';
+import { ALONE_ERRORS } from '../../../errors/alone.ts';
 import { CTL_ERRORS } from '../../../errors/ctl.ts';
 import { BACKUP_ERRORS } from '../../../errors/features/backup.ts';
 import { DASHBOARD_ERRORS } from '../../../errors/features/dashboard.ts';
@@ -71,6 +74,7 @@ export function planAction(action: Action, facts: ActionFacts): PlannedAction | 
   if (action.kind === 'switchover') return switchover(action, facts);
   if (action.kind === 'restart') return rollingRestart(action, facts);
   if (action.kind === 'reinitialize') return reinitialize(action.member, facts);
+  if (action.kind === 'continue-alone') return continueAlone(action.leader, facts);
   if (action.kind === 'backup') return backup(action.type, facts);
   if (action.kind === 'edit-config') return configChange(action, facts);
   if (action.kind === 'session') return signalSession(action, facts);
@@ -89,7 +93,9 @@ export function commandOf(action: Action, cluster: string): readonly string[] {
     const { signal, member, pid, startedAt } = action;
     return ['sessions', signal, cluster, '-m', member, '--pid', String(pid), '--started', startedAt];
   }
-  return action.kind === 'edit-config' ? ['edit-config', cluster] : [action.kind, cluster, '--wait'];
+  return action.kind === 'pause' || action.kind === 'resume'
+    ? [action.kind, cluster, '--wait']
+    : [action.kind, cluster];
 }
 
 function prepareFlags({ prepares = true }: Action & { readonly kind: 'switchover' | 'restart' }): readonly string[] {
@@ -202,6 +208,21 @@ function pause(action: PauseAction, facts: ActionFacts): PlannedAction {
   };
 }
 
+function continueAlone(leader: string, facts: ActionFacts): PlannedAction {
+  const plan = planAlone(facts.cluster, facts.view);
+  if (plan.leader.name !== leader) throw new Refusal(ALONE_ERRORS.conflict());
+  return {
+    preview: () => ({
+      steps: [plan.effect, 'Commits require a standby again as soon as one is synchronous.'],
+      warnings: [plan.risk],
+    }),
+    // The audit has the permission.
+    run: unstored({ kind: 'continue alone', detail: `on ${leader}`, member: leader }, (observer) =>
+      runAlone(plan, facts.client, observer),
+    ),
+  };
+}
+
 const CONFIG_STEPS = [
   'Write the configuration to etcd.',
   'Every member applies it. Parameters that need a restart stay pending until you restart.',
@@ -307,23 +328,36 @@ function signalSession(
         throw new Refusal(MONITOR_ERRORS.sessionChanged({ pid, member: name }));
       return { steps, warnings, query: session.query ?? undefined };
     },
-    // Its record is not stored, so that it does not displace those of long operations. The member publishes an event.
-    async run({ observer, onChange, requestedBy = '' }) {
-      const began = observer.now().toISOString();
-      await runSignal(client, member, { ...target, allow_unreplicated: waitsForStandby });
-      onChange?.({
-        version: 1,
-        id: randomUUID(),
+    // The member publishes an event.
+    run: unstored(
+      {
         kind: action === 'cancel' ? 'cancel the query of session' : 'end session',
         detail: `${pid} on ${name}`,
         member: name,
-        state: 'succeeded',
-        started_at: began,
-        ended_at: observer.now().toISOString(),
-        requested_by: requestedBy,
-        excludes: [],
-      });
-    },
+      },
+      () => runSignal(client, member, { ...target, allow_unreplicated: waitsForStandby }),
+    ),
+  };
+}
+
+/** For a short action. Its record is not stored, so that it does not displace those of long operations. */
+function unstored(
+  names: Pick<OperationRecord, 'kind' | 'detail' | 'member'>,
+  work: (observer: Observer) => Promise<unknown>,
+): PlannedAction['run'] {
+  return async ({ observer, onChange, requestedBy = '' }) => {
+    const began = observer.now().toISOString();
+    await work(observer);
+    onChange?.({
+      version: 1,
+      id: randomUUID(),
+      ...names,
+      state: 'succeeded',
+      started_at: began,
+      ended_at: observer.now().toISOString(),
+      requested_by: requestedBy,
+      excludes: [],
+    });
   };
 }
 
