@@ -649,6 +649,7 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   hba_local_trust: hba({ method: 'trust', type: 'local' }),
   hba_world_open: hba({ address: 'all' }),
   hba_without_tls: hba({ type: 'host' }),
+  etcd_unverified: inspection({ skipped_etcd_check: 'verify' }),
   peers_unverified: inspection({ api: { ...API, verifies_peers: false } }),
   pooled_advisory_lock: inspection({
     pooled_locks: [{ key: '42', pid: 7, user: 'shop', database: 'shop', router: 'a' }],

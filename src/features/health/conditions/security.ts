@@ -56,6 +56,20 @@ export const SECURITY_CONDITIONS = {
       ];
     }),
   },
+  etcd_unverified: {
+    title: "etcd's certificate not verified",
+    severity: 'warning',
+    about: 'cluster',
+    quiet: 'advice',
+    hint: "give etcd a certificate that names its hosts, and put its CA into etcd3.cacert. Then remove etcd3.verify and etcd3.verify_hostname from the members' files, and restart the agents",
+    detect: wholeCluster((snapshot) => {
+      const evidence = inspected(snapshot).flatMap(({ name, skipped_etcd_check: key, config_file: file }) =>
+        key === undefined ? [] : [`${name}: etcd3.${key} is false in ${file} or in the environment`],
+      );
+      const summary = "members skip a check of etcd's certificate, so an impostor could control them";
+      return evidence.length === 0 ? [] : [{ summary, evidence, ...bySetup(snapshot, RESTORE_FILES) }];
+    }),
+  },
   hba_invalid: hba(
     'invalid',
     'critical',

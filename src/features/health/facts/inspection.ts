@@ -116,6 +116,8 @@ const INSPECTION = z.object({
   is_firewall_missing: z.boolean(),
   /** The agent is root, but runs its callbacks and hooks as postgres. */
   has_unprivileged_hooks: z.boolean(),
+  /** The key of `etcd3` that turns off a check of etcd's certificate. */
+  skipped_etcd_check: z.string().optional(),
   /** On the primary: the databases in which other roles can use or replace PgBouncer's lookup function. */
   unsafe_lookups: z.object({ databases: z.array(z.string()), is_complete: z.boolean() }).optional(),
   /** On the primary. */

@@ -4,6 +4,7 @@ import { ownVersion } from '../../../client/own-version.ts';
 import { takesOnlyCritical } from '../../../config/features/alerts.ts';
 import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
 import type { LocalConfig } from '../../../config/local-config.ts';
+import { skippedCheck } from '../../../config/sections/etcd.ts';
 import { reliesOnDerivedLogin } from '../../../config/sections/restapi.ts';
 import { hostPortText } from '../../../config/values/address.ts';
 import { reasonOf } from '../../../core/basics/thrown.ts';
@@ -86,6 +87,7 @@ export async function inspectMember(context: Context, member: LocalMember, scan:
     recent_members: Object.keys(member.status()?.connUrls ?? {}),
     is_firewall_missing: lacksFirewall === true,
     has_unprivileged_hooks: hasUnprivilegedHooks(config),
+    skipped_etcd_check: skippedCheck(config.etcd),
     ...(await databases),
     pooled_locks: await locks,
     logins: await logins,
