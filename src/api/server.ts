@@ -44,7 +44,7 @@ export interface ApiServer {
 export function createApiServer(runtimeApi: RuntimeApi, options: ApiOptions): ApiServer {
   const { scope, name, configApi, log } = options;
   let settings: ApiSettings = options;
-  const meter = new Meter(options.logBacklog);
+  const meter: Meter = new Meter(options.logBacklog, () => listener.certificateExpiryS());
   runtimeApi.onSnapshot((snapshot) => meter.countCycle(snapshot));
   const admission = new Admission(runtimeApi, settings);
   const user = (): string | undefined => settings.authentication?.username;

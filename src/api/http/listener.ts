@@ -1,4 +1,5 @@
 // The listening socket of the REST API, with or without TLS. If a change of settings fails, the old ones stay in effect.
+import { X509Certificate } from 'node:crypto';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';
@@ -70,6 +71,12 @@ export class Listener {
   address(): ApiSettings['listen'] | undefined {
     const bound = this.#bound?.server.address();
     return typeof bound === 'object' && bound !== null ? { host: bound.address, port: bound.port } : undefined;
+  }
+
+  /** When the certificate that it serves expires, in epoch seconds. Undefined without TLS. */
+  certificateExpiryS(): number | undefined {
+    const cert = this.#bound?.material?.cert;
+    return Buffer.isBuffer(cert) ? Date.parse(new X509Certificate(cert).validTo) / 1000 : undefined;
   }
 
   async #bind(settings: ApiSettings, material: Bound['material']): Promise<void> {

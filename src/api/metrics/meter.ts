@@ -48,10 +48,15 @@ export class Meter {
   readonly delays = new Durations();
   readonly cycles = new Durations();
   readonly logBacklog: () => LogBacklog;
+  readonly certificateExpiryS: () => number | undefined;
   #lastEvent: ClusterEvent | undefined;
 
-  constructor(logBacklog: () => LogBacklog = () => ({ waiting: 0, lost: 0 })) {
+  constructor(
+    logBacklog: () => LogBacklog = () => ({ waiting: 0, lost: 0 }),
+    certificateExpiryS: () => number | undefined = () => undefined,
+  ) {
     this.logBacklog = logBacklog;
+    this.certificateExpiryS = certificateExpiryS;
   }
 
   countCycle({ rule, events, timing, atMs }: Snapshot): void {

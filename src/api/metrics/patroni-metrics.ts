@@ -4,8 +4,13 @@ import { failoverPriority } from '../../core/model/tags.ts';
 import type { Situation } from '../status/situation.ts';
 import { type Metric, metricsOf } from './exposition.ts';
 
-const gauge = metricsOf<Situation>('patroni', 'gauge');
-const counter = metricsOf<Situation>('patroni', 'counter');
+interface Facts extends Situation {
+  /** Of the certificate that the REST API serves. */
+  readonly certificateExpiryS?: number | undefined;
+}
+
+const gauge = metricsOf<Facts>('patroni', 'gauge');
+const counter = metricsOf<Facts>('patroni', 'counter');
 
 /** The position of each state is its metric value. */
 const STATES = {
@@ -26,7 +31,7 @@ const STATES = {
   crashed: 'crashed',
 };
 
-export const PATRONI_METRICS: readonly Metric<Situation>[] = [
+export const PATRONI_METRICS: readonly Metric<Facts>[] = [
   gauge('version', 'Compatible Patroni version, with two digits for each part.', ({ observation }) =>
     observation.self.version
       .split('.')
@@ -90,6 +95,11 @@ export const PATRONI_METRICS: readonly Metric<Situation>[] = [
   },
   gauge('failover_priority', 'Failover priority from the tags; 0 means never promoted.', (it) =>
     failoverPriority(it.observation.self.tags),
+  ),
+  gauge(
+    'restapi_certificate_expiry',
+    "When the REST API's certificate expires, in epoch seconds. Only with TLS.",
+    (it) => it.certificateExpiryS,
   ),
 ];
 

@@ -49,7 +49,8 @@ export async function getMetrics(
   { situation, meter, scope, name, features }: HandlerContext,
 ): Promise<Answer> {
   if (situation === undefined) return errorText(503, API_ERRORS.starting());
-  const body = exposition([...PATRONI_METRICS, ...OWN_METRICS], readingOf(situation, meter), { scope, name });
+  const reading = { ...readingOf(situation, meter), certificateExpiryS: meter.certificateExpiryS() };
+  const body = exposition<typeof reading>([...PATRONI_METRICS, ...OWN_METRICS], reading, { scope, name });
   return { status: 200, contentType: 'text/plain', body: body + ((await features?.metrics()) ?? '') };
 }
 

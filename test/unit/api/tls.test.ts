@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
@@ -157,4 +158,17 @@ test('a failed rebind keeps the old listener, and a successful one applies the n
   await server.reconfigure({ listen: { ...listen, port }, extraHeaders: { 'X-Site': 'a' } });
   await expect(server.reconfigure({ listen: { ...listen, port: other.port } })).rejects.toThrow('EADDRINUSE');
   expect((await fetch(`http://127.0.0.1:${port}/`)).headers.get('x-site')).toBe('a');
+});
+
+test('the metrics say when the served certificate expires, and only with TLS', async () => {
+  const expiry = async (scheme: string, settings: Partial<ApiSettings> = {}) => {
+    const { port } = await started(settings);
+    const call = { method: 'GET', url: `${scheme}://127.0.0.1:${port}/metrics`, budgetMs: 5_000 } as const;
+    const reply = await apiClient({ caFile: certificates.ca })(call);
+    expect(reply).toMatchObject({ status: 200 });
+    return /^patroni_restapi_certificate_expiry\{.*} (\d+)$/m.exec(reply.body)?.[1];
+  };
+  const { validTo } = new X509Certificate(readFileSync(certificates.serverCert));
+  expect(await expiry('https')).toBe(String(Date.parse(validTo) / 1000));
+  expect(await expiry('http', { tls: undefined })).toBeUndefined();
 });
