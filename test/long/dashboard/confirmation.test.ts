@@ -11,7 +11,7 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard', () => {
   test('asks again if the primary has come to need a restart too', async () => {
     const cluster = withFeatures(new MockCluster());
     const { pg1, pg3 } = cluster.members;
-    pg3.data = { pending_restart: true };
+    Object.assign(pg3, { lagBytes: 0, data: { pending_restart: true } });
     cluster.routes['POST /restart'] = () => JSON.stringify(Object.assign(pg3, { restarts: 1, data: {} }));
     cluster.routes['POST /switchover'] = () => {
       cluster.switchOver();
