@@ -125,7 +125,7 @@ function page() {
   return `# Configuration reference
 
 The settings of a member, and of the cluster in etcd. Setup derives them from [the cluster file](cluster-file.md). [Changing the configuration](../operate/configuration.md) explains how settings are merged, tested and reloaded.
-\`npm run generate\` generates this page. A note such as _Patroni 2.0_ names the version that introduced a key, if its release notes up to 4.1.1 say so. Patroni has none of the \`kornak\` keys.
+\`npm run generate\` generates this page. A note such as _Patroni 2.0_ names the version that introduced a key, if its release notes up to 5.0.0 say so. Patroni has none of the \`kornak\` keys.
 
 For completion in an editor, start a file with \`# yaml-language-server: $schema=PATH/config.schema.json\`. The schema is in the package's top directory.
 

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
  * The Patroni version that the member key and the REST API report and are compatible with. Other members and tools assume the
  * old key layout for any version below 4.0.
  */
-export const contractVersion = '4.1.4';
+export const contractVersion = '5.0.0';
 
 export function ownVersion(): string {
   const manifest: unknown = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));

@@ -36,7 +36,7 @@ const LINES: readonly (readonly [string, string, number, string | undefined, Reg
   ['OPTIONS /', '', 200, undefined, /^$/],
   ['HEAD /patroni', '', 503, undefined, /^$/],
   ['GET /nonexist', '', 503, JSON_TYPE, /"role": "primary"/],
-  ['GET /patroni', '', 200, JSON_TYPE, /"patroni": {"version": "4.1.4", "scope": "demo", "name": "a"}/],
+  ['GET /patroni', '', 200, JSON_TYPE, /"patroni": {"version": "5.0.0", "scope": "demo", "name": "a"}/],
   ['GET /cluster', '', 200, JSON_TYPE, /^{"members": \[{"name": "a", "role": "leader", .*"scope": "demo"}$/],
   ['GET /history', '', 200, JSON_TYPE, /^\[]$/],
   ['GET /metrics', '', 200, 'text/plain', /^patroni_primary{scope="demo",name="a"} 1$/m],
