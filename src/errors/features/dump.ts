@@ -129,7 +129,7 @@ export const DUMP_ERRORS = {
   keysNotValid: defineError({
     code: 'KN0330',
     message: '{outcome}, but could not validate these foreign keys or attach these partitions:{objects}',
-    hint: 'the tables are restored, so do not repeat the command; correct or delete the rows that violate each key, and run these statements in that database',
+    hint: 'the tables are restored, so do not repeat the command; add the rows that each key misses, or correct those that refer to them, and run these statements in that database',
   }),
   noSchema: defineError({
     code: 'KN0331',
