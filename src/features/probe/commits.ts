@@ -23,14 +23,21 @@ export class Commits {
   last: { readonly atMs: number; readonly latencyMs: number; readonly nextXid: number } | undefined;
   failing: (Streak & { readonly failure: ProbeFailure }) | undefined;
   isRunning = false;
-  /** Commits were failing when the probe had to stop trying them. */
+  /** The last commit lost its connection, or commits were failing when the probe had to stop trying them. */
   isInDoubt = false;
   readonly #timing: () => Timing;
   #startedMs = -Infinity;
   #replication: string | undefined;
+  /** When the first commit since the last success began. */
+  #triedSinceMs: number | undefined;
 
   constructor(timing: () => Timing) {
     this.#timing = timing;
+  }
+
+  /** When commits last worked. An idle cluster has had none for a long time, but what blocks one starts another within an interval. */
+  get workedMs(): number {
+    return Math.max(this.last?.atMs ?? 0, (this.#triedSinceMs ?? 0) - this.#timing().intervalMs);
   }
 
   /** If it returns true, commit and call `finish`. */
@@ -43,16 +50,18 @@ export class Commits {
     if (this.isRunning || (!isChanged && (isProven || isRecent))) return false;
     this.isRunning = true;
     this.#startedMs = nowMs;
+    this.#triedSinceMs ??= nowMs;
     this.#replication = replication;
     return true;
   }
 
   finish(commit: Commit, nowMs: number): void {
     this.isRunning = false;
-    this.isInDoubt = false;
+    this.isInDoubt = commit.error?.code === CODES.lost;
     this.attempts += 1;
     if (commit.error === undefined) {
       this.successes += 1;
+      this.#triedSinceMs = undefined;
       this.last = { ...commit, atMs: nowMs };
       this.failing = undefined;
     } else if (commit.error.code === CODES.lost) {
@@ -67,6 +76,7 @@ export class Commits {
   /** While the probe may not write, it cannot know whether a failure lasts, unless the standby is back. */
   suspend(view: ClusterView): void {
     this.isInDoubt = (this.isInDoubt || this.failing !== undefined) && !hasStreamingStandby(view);
+    if (!this.isRunning) this.#triedSinceMs = undefined;
     this.failing = undefined;
     this.#replication = undefined;
   }

@@ -64,11 +64,9 @@ export class Prober {
   }
 
   blocked(): Blocked | undefined {
-    const { failing, last } = this.commits;
+    const { failing, workedMs } = this.commits;
     const isCommitBlocked = failing !== undefined && failing.failure.hop !== 'probe';
     if (!isCommitBlocked) return this.tracker.blocked();
-    // An idle cluster has had no commit for a long time. What blocks one starts another within an interval.
-    const workedMs = Math.max(last?.atMs ?? 0, failing.sinceMs - this.#context.settings().intervalMs);
     return this.tracker.blocked() ?? { sinceMs: failing.sinceMs, cause: failing.failure.message, workedMs };
   }
 

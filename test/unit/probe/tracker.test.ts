@@ -192,6 +192,16 @@ test.each<[AttemptError['code'], string | undefined]>([
   expect(commits.failing?.isConfirmed === true ? commits.failing.failure.hop : undefined).toBe(hop);
 });
 
+test('a commit that loses its connection does not count as a time in which commits worked', () => {
+  const commits = committed();
+  commits.start(READING, 'term 2', 60_000);
+  commits.finish({ error: { code: CODES.lost, detail: '' } }, 65_000);
+  expect(commits.isInDoubt).toBe(true);
+  commits.start(READING, 'term 2', 68_000);
+  commits.finish({ error: { code: CODES.unconfirmed, detail: '' } }, 73_000);
+  expect([commits.failing?.sinceMs, commits.workedMs, commits.isInDoubt]).toEqual([68_000, 55_000, false]);
+});
+
 test('an outage ends at the first tick after the proxies have found a new primary', () => {
   const run = healthy();
   run.tracker.leaderChanged(run.nowMs);
