@@ -50,13 +50,14 @@ export async function confirmCurrentPlan<Value>(
   flags: PlanFlags,
   terminal: Terminal,
 ): Promise<Value | undefined> {
-  for (let value = await read(); ; terminal.talk('The plan has changed since it was shown.')) {
-    const shown = planOf(value);
+  let value = await read();
+  for (let shown = planOf(value); ; shown = { ...planOf(value), needsAnswer: true }) {
     if (!(await confirmPlan(shown, flags, terminal))) return undefined;
     if (!asks(shown, flags)) return value;
     value = await read();
     const { lines = [], question } = planOf(value);
     if (question === shown.question && unconfirmedLines(lines, shown.lines ?? []).length === 0) return value;
+    terminal.talk('The plan has changed since it was shown.');
   }
 }
 

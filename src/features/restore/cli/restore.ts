@@ -11,10 +11,10 @@ import { Refusal } from '../../../system/refusal.ts';
 import { withJsonFailure } from '../../../ctl/output/json-failure.ts';
 import { RESTORE_API, TABLES_API } from '../api.ts';
 import type { RestoreRequest } from '../request.ts';
-import { INSPECTION, type RestoreOutcome } from '../status.ts';
+import { INSPECTION, type RestoreOutcome, type RestoreStatus } from '../status.ts';
 import type { TablesRequest } from '../tables.ts';
 import { memberToRestoreOn, memberWithRecord } from './choose-member.ts';
-import { confirmPlan, print } from '../../../ctl/confirm-plan.ts';
+import { confirmCurrentPlan, confirmPlan, print } from '../../../ctl/confirm-plan.ts';
 import { actionOf, namedMember, requestOf, tablesRequestOf } from './flags.ts';
 import { tablesPlanLines, tablesRestoredLines } from './table-texts.ts';
 import { inspectionLines, outcomeLines, planLines, undoLines } from './texts.ts';
@@ -29,6 +29,12 @@ interface Command {
   readonly cluster: string;
   readonly member: Member;
   readonly flags: RestoreFlags;
+}
+
+interface PlanText {
+  readonly lines: readonly string[];
+  /** Undefined if the plan needs no answer. */
+  readonly question: string | undefined;
 }
 
 export const restore = withJsonFailure(runRestore);
@@ -72,23 +78,46 @@ function asking<Body>({ flags }: Command, endpoint: FeatureCall<Body>): FeatureC
   return { ...endpoint, params: { ask: flags.force === true ? undefined : true } };
 }
 
-function confirm(command: Command, lines: readonly string[], plan: object, question?: string): Promise<boolean> {
-  const shown = { lines, document: plan, question, needsAnswer: question !== undefined };
-  return confirmPlan({ ...shown, declined: RESTORE_ERRORS.notConfirmed() }, command.flags, command.session.terminal);
+function shown(document: object, { lines, question }: PlanText) {
+  return { lines, document, question, needsAnswer: question !== undefined, declined: RESTORE_ERRORS.notConfirmed() };
+}
+
+function confirm(
+  { flags, session }: Command,
+  lines: readonly string[],
+  plan: object,
+  question: string,
+): Promise<boolean> {
+  return confirmPlan(shown(plan, { lines, question }), flags, session.terminal);
+}
+
+/** Asks again if the plan has changed meanwhile. Returns the one that was confirmed, or undefined after a dry run. */
+function confirmed<Plan extends object>(
+  { flags, session }: Command,
+  read: () => Promise<Plan>,
+  textOf: (plan: Plan) => PlanText,
+): Promise<Plan | undefined> {
+  return confirmCurrentPlan(read, (plan) => shown(plan, textOf(plan)), flags, session.terminal);
 }
 
 async function start(command: Command, request: RestoreRequest): Promise<void> {
   const { session, member, cluster } = command;
-  const plan = await post(command, RESTORE_API.plan, request);
-  const question = plan.mode === 'inspect' ? undefined : `Restore cluster ${cluster}?`;
-  if (!(await confirm(command, planLines(plan, request.exclusive === true), plan, question))) return;
+  const plan = await confirmed(
+    command,
+    () => post(command, RESTORE_API.plan, request),
+    (it) => ({
+      lines: planLines(it, request.exclusive === true),
+      question: it.mode === 'inspect' ? undefined : `Restore cluster ${cluster}?`,
+    }),
+  );
+  if (plan === undefined) return;
   const task = await post(command, asking(command, RESTORE_API.start), request);
   if (plan.mode !== 'inspect') return finish(command, { plan }, task);
   const result = await followTask(session, member, { ...RESTORE_API.start, result: INSPECTION }, task);
   print(command, inspectionLines(result), { plan, result });
 }
 
-/** The copies get the names that the plan has shown. */
+/** The copies get the names that the plan has shown. Those contain the time, so a second plan would always differ. */
 async function restoreTables(command: Command, request: TablesRequest): Promise<void> {
   const { session, member, cluster } = command;
   const plan = await post(command, TABLES_API.plan, request);
@@ -114,14 +143,23 @@ async function resume(command: Command): Promise<void> {
 
 async function undo(command: Command): Promise<void> {
   const { member, cluster } = command;
-  const status = await call(command, RESTORE_API.status);
-  if (status.undo === null) {
-    const reason = `no restore is unfinished, and ${member.name} does not keep the data from before the last one`;
-    throw new Refusal(RESTORE_ERRORS.nothingToContinue({ action: 'undo', reason }));
-  }
-  const question = status.undo === 'abort' ? undefined : `Return cluster ${cluster} to its earlier data?`;
-  if (await confirm(command, undoLines(status, member.name), status, question))
+  const status = await confirmed(
+    command,
+    () => undoableStatus(command),
+    (it) => ({
+      lines: undoLines(it, member.name),
+      question: it.undo === 'abort' ? undefined : `Return cluster ${cluster} to its earlier data?`,
+    }),
+  );
+  if (status !== undefined)
     await finish(command, { plan: status }, await post(command, RESTORE_API.undo, { action: status.undo }));
+}
+
+async function undoableStatus(command: Command): Promise<RestoreStatus> {
+  const status = await call(command, RESTORE_API.status);
+  if (status.undo !== null) return status;
+  const reason = `no restore is unfinished, and ${command.member.name} does not keep the data from before the last one`;
+  throw new Refusal(RESTORE_ERRORS.nothingToContinue({ action: 'undo', reason }));
 }
 
 async function finish(command: Command, document: object, task: TaskRecord): Promise<void> {
