@@ -128,8 +128,8 @@ export const DUMP_ERRORS = {
   }),
   keysNotValid: defineError({
     code: 'KN0330',
-    message: '{outcome}, but could not validate these foreign keys or attach these partitions:{objects}',
-    hint: 'the tables are restored, so do not repeat the command; add the rows that each key misses, or correct those that refer to them, and run these statements in that database',
+    message: '{outcome}, but could not complete these:{objects}',
+    hint: 'the tables are restored, so do not repeat the command; fix each cause (for a foreign key, add the rows that it misses, or correct those that refer to them), and run these statements in that database',
   }),
   noSchema: defineError({
     code: 'KN0331',

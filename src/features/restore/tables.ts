@@ -13,8 +13,8 @@ export const TABLES_REQUEST = z
     /** The target, and the backups to use. */
     source: RESTORE_REQUEST,
     database: NAME,
-    /** `as` names the copy. Without it, a table that is gone returns under its own name. */
-    tables: z.array(z.strictObject({ name: NAME, as: NAME.optional() })).min(1),
+    /** `as` names the copy. Without it, a table that is gone returns under its own name. With `is_gone`, it must be gone. */
+    tables: z.array(z.strictObject({ name: NAME, as: NAME.optional(), is_gone: z.boolean().optional() })).min(1),
     /** Dropped views and keys to leave out, such as `view public.totals`. */
     exclude_objects: z.array(NAME).optional(),
   })

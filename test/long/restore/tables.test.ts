@@ -96,7 +96,8 @@ describeVersions([15, 18], 'restore --table on PostgreSQL %i', (version) => {
     const shop = await backedUpShop(
       version,
       `${COUPONS}; ${EVENTS}; create table logs (day int) partition by list (day); create index on logs (day);
-      create table logs_1 partition of logs for values in (1); create table logs_rest partition of logs default; insert into logs values (1), (2)`,
+      create table logs_1 partition of logs for values in (1); create table logs_rest partition of logs default; insert into logs values (1), (2);
+      create materialized view joined as select count(*) from events, logs_1`,
     );
     const before = await shop.state();
     await shop.sql('drop table events cascade');
@@ -105,7 +106,9 @@ describeVersions([15, 18], 'restore --table on PostgreSQL %i', (version) => {
 
     await shop.sql('drop table events_2, logs_1 cascade; insert into logs values (1)');
     expect((await problemOf(shop.restore(['logs_1']))).message).toContain('has rows that belong in public.logs_1');
-    await shop.sql('delete from logs where day = 1');
+    await shop.sql('delete from logs where day = 1; alter table events add kind text');
+    expect((await problemOf(shop.restore(['events_2']))).message).toContain('differs in: column kind text');
+    await shop.sql('alter table events drop kind');
     await shop.restore(['events_2', { name: 'logs', as: 'old_logs' }, 'logs_1']);
     await shop.sql('drop table old_logs; drop table events_2a cascade');
     await shop.restore(['events_2a']);

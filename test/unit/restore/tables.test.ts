@@ -44,6 +44,7 @@ test.each([
 
 test.each([
   [[{ table: ORDERS, as: 'orders' }], 'already exists'],
+  [[{ table: ORDERS, is_gone: true }], 'already exists'],
   [[{ table: ORDERS, as: 'coupons' }, { table: COUPONS }], 'already exists'],
   [[{ table: ORDERS }, { table: ORDERS }], 'twice'],
   [[{ table: ORDERS, as: 'other.orders' }], 'its own schema'],

@@ -24,14 +24,14 @@ const COLUMNS = `SELECT ARRAY(SELECT attname::text FROM pg_attribute WHERE attre
 
 /**
  * $3 has the copy's columns. ON CONFLICT would run the BEFORE triggers for every row that the table still has.
- * The rows of inheriting children would end up in their parent.
+ * The rows of inheriting children would end up in their parent, and a column that was renamed since would silently stay empty.
  */
 const INSERT_MISSING = `SELECT format('INSERT INTO %1$s (%3$s) OVERRIDING SYSTEM VALUE SELECT %3$s FROM %2$s earlier WHERE NOT EXISTS (SELECT FROM %1$s live WHERE %4$s);',
     c.oid::regclass, $2::text, string_agg(quote_ident(attname), ', ' ORDER BY attnum) FILTER (WHERE attgenerated = ''),
     string_agg(format('live.%1$I = earlier.%1$I', attname), ' AND ' ORDER BY attnum) FILTER (WHERE attnum = ANY (conkey))) AS sql
   FROM pg_class c JOIN pg_constraint ON conrelid = c.oid AND contype = 'p' JOIN pg_attribute ON attrelid = c.oid AND attname = ANY ($3::name[])
   WHERE c.oid = $1 AND (relkind = 'p' OR NOT EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid))
-  GROUP BY c.oid, conkey HAVING count(*) FILTER (WHERE attnum = ANY (conkey)) = cardinality(conkey)`;
+  GROUP BY c.oid, conkey HAVING count(*) = cardinality($3::name[]) AND count(*) FILTER (WHERE attnum = ANY (conkey)) = cardinality(conkey)`;
 
 /** The live database's event triggers do not fire, because they could grant access to the copy, or give it triggers. */
 export async function prepareBeside(

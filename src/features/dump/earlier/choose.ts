@@ -22,9 +22,9 @@ interface Choice {
 export async function chooseTables(job: CopyAccess, request: TablesRequest): Promise<Choice> {
   const { tools, origin, database } = job;
   const earlier = (await origin.sql(readTables)).filter(isTable);
-  const wanted = request.tables.map(({ name, as }) => {
+  const wanted = request.tables.map(({ name, ...rest }) => {
     const table = findNamed(earlier, name);
-    if (table !== undefined) return { table, as };
+    if (table !== undefined) return { table, ...rest };
     const namesakes = earlier.filter((it) => it.name === name.toLowerCase()).map((it) => `${it.schema}.${it.name}`);
     const what = `table ${name} in database "${database}"${ifAny(namesakes, (names) => `, only ${names}`).join('')}`;
     throw new Refusal(DUMP_ERRORS.noTableAtTarget({ target: targetText(request.source.target), what }));

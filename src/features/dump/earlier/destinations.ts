@@ -48,7 +48,7 @@ export function originalOf({ table, live }: Destination): Table {
 
 /** Throws Refusal if a name is taken. Pure. */
 export function destinationsOf<From extends Named>(
-  wanted: readonly { readonly table: From; readonly as?: string | undefined }[],
+  wanted: readonly { readonly table: From; readonly as?: string | undefined; readonly is_gone?: boolean | undefined }[],
   liveTables: readonly Table[],
   now: Date,
 ): readonly Destination<From>[] {
@@ -57,9 +57,9 @@ export function destinationsOf<From extends Named>(
   const twice = sources.find((name, at) => sources.indexOf(name) !== at);
   if (twice !== undefined) throw usageError(`--table names ${twice} twice`);
   const taken = new Set(live.keys());
-  return wanted.map(({ table, as }) => {
+  return wanted.map(({ table, as, is_gone: isGone }) => {
     const existing = live.get(qualified(table));
-    const usual = existing === undefined ? table.name : restoredName(table.name, now);
+    const usual = existing === undefined || isGone === true ? table.name : restoredName(table.name, now);
     const name = as === undefined ? usual : newTableName(as, table.schema, usageError);
     if (Buffer.byteLength(name) > NAME_BYTES_MAX) throw usageError(`${name} is longer than ${NAME_BYTES_MAX} bytes`);
     const key = qualified({ schema: table.schema, name });

@@ -1,4 +1,5 @@
 // The steps that bring back tables that are gone, with what was dropped along with them.
+import { reasonOf } from '../../../core/basics/thrown.ts';
 import { pathLiterals } from '../../import/adapt/settings-plan.ts';
 import { ifAny } from '../../import/lists.ts';
 import { type Entries, except, withNeeded } from '../../import/load/archive.ts';
@@ -76,6 +77,9 @@ export async function prepareGone(transfer: Transfer, gone: Gone): Promise<Prepa
   const hidden = parts.some(gone.isPublished) ? parts.filter(({ oid }) => ties.logged.has(String(oid))) : [];
   const setting = (state: string): readonly string[] =>
     hidden.map((part) => `ALTER TABLE ${qualified(part)} SET ${state};`);
+  // A materialized view may read the parent of a partition, which is attached last.
+  const views = refreshed(standalone, ties);
+  const fillsLater = ties.attachments.length > 0;
   const isInPublication = hidden.length > 0 || standalone.some(({ type }) => type === 'PUBLICATION TABLE');
   return {
     steps: [
@@ -88,16 +92,23 @@ export async function prepareGone(transfer: Transfer, gone: Gone): Promise<Prepa
       tables.completion,
       ...tables.rest,
     ],
-    lateSteps: [...ties.sequences, ...creating(except(standalone, early)), ...refreshSteps(transfer, standalone, ties)],
+    lateSteps: [
+      ...ties.sequences,
+      ...creating(except(standalone, early)),
+      ...(fillsLater ? [] : refreshSteps(transfer, views)),
+    ],
     locking: [...tyingSteps(ties, dump.server.version), ...attached],
     entries: standalone,
     dependents: dependents.names,
     notes: [
       ...renamedNotes({ ...tables, names: new Map([...names, ...tables.names]) }),
       ...dependents.notes,
-      ...dataNotes(refreshed(standalone, ties), isInPublication),
+      ...dataNotes(views, isInPublication),
     ],
-    complete: (completion) => completeTies(ties, completion),
+    complete: async (completion) => [
+      ...(await completeTies(ties, completion)),
+      ...(fillsLater ? await fillViews(views, completion) : []),
+    ],
   };
 }
 
@@ -122,10 +133,22 @@ function refreshed(entries: Entries, { filled }: Ties): readonly string[] {
 }
 
 /** They run as in a session of the application. */
-function refreshSteps({ dump }: Transfer, entries: Entries, ties: Ties): readonly string[] {
+function refreshSteps({ dump }: Transfer, views: readonly string[]): readonly string[] {
   const path = pathLiterals(dump.settings.searchPath.join(', '));
-  return refreshed(entries, ties).map(
+  return views.map(
     (name) =>
       `SET row_security = on; SET search_path TO ${path}; REFRESH MATERIALIZED VIEW ${name}; ANALYZE ${name}; SET search_path = '';`,
   );
+}
+
+/** For after the commit. Never throws. */
+async function fillViews(views: readonly string[], { sql }: Completion): Promise<readonly Unfinished[]> {
+  const unfinished: Unfinished[] = [];
+  for (const view of views) {
+    const refresh = `REFRESH MATERIALIZED VIEW ${view};`;
+    await sql((query) => query(`SET row_security = on; ${refresh} ANALYZE ${view}`)).catch((error: unknown) =>
+      unfinished.push({ name: `materialized view ${view}`, reason: reasonOf(error), sql: refresh }),
+    );
+  }
+  return unfinished;
 }

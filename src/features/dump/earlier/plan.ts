@@ -52,9 +52,9 @@ export function checkLive(context: Context, request: TablesRequest): Promise<Pic
 async function describeTables(query: Query, request: TablesRequest): Promise<Pick<TablesPlan, 'tables' | 'notes'>> {
   const liveTables = await readTables(query);
   const schemas = (await query('SELECT nspname FROM pg_namespace')).map(({ nspname }) => String(nspname));
-  const wanted = request.tables.map(({ name, as }) => ({
+  const wanted = request.tables.map(({ name, ...rest }) => ({
     table: findNamed(liveTables, name) ?? goneTable(name, schemas, request.database),
-    as,
+    ...rest,
   }));
   const isPublished = await readPublished(query);
   const tables: TablesPlan['tables'][number][] = [];

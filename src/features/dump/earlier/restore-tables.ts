@@ -8,6 +8,7 @@ import { checkSpace } from '../../../system/disk-space.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { RESERVE_BYTES } from '../../copies/disk-watch.ts';
 import { type Instance, localInstance } from '../../copies/instance.ts';
+import { parked, TABLES_LABEL } from '../../copies/places.ts';
 import { LEFTOVERS } from '../../feature.ts';
 import { entryName } from '../../import/load/archive.ts';
 import { EntryFailure } from '../../import/load/run.ts';
@@ -38,7 +39,8 @@ export async function restoreTables(
   const { database, source } = request;
   await checkLive(context, request);
   const local = await localInstance(context, task.signal);
-  const { unfinished, doubts, ...result } = await inTurn(async () => {
+  let leftovers: readonly string[] = [];
+  const { unfinished, doubts, ...taken } = await inTurn(async () => {
     try {
       const copy = await openPrivateCopy(local, source, task.progress);
       return {
@@ -48,9 +50,10 @@ export async function restoreTables(
       };
     } finally {
       task.progress({ phase: 'removing the copy' });
-      await removeCopy(context);
+      leftovers = await removeCopy(context);
     }
   });
+  const result = { ...taken, notes: [...taken.notes, ...leftovers] };
   const tables = result.tables.map(
     ({ table, as, rows }) => `${table}${as === null ? '' : ` as ${as}`} (rows: ${rows})`,
   );
@@ -98,17 +101,21 @@ async function takeTables(
 }
 
 /** Removes the copy of a restore that was killed. */
-export function removeLeftovers(context: Context): Promise<void> {
-  return inTurn(() => removeCopy(context));
+export async function removeLeftovers(context: Context): Promise<void> {
+  await inTurn(() => removeCopy(context));
 }
 
-/** A cancellation does not stop it. If it fails, the next restore or the next start of the feature tries again. */
-async function removeCopy(context: Context): Promise<void> {
+/** A cancellation does not stop it. If it fails, it returns a note, and the next restore or the next start of the feature tries again. */
+async function removeCopy(context: Context): Promise<readonly string[]> {
   const { member, log } = context;
   try {
     if (member !== undefined && (await readRecord({ context, member }, LEFTOVERS)) !== undefined)
       await removeSideCopy(await localInstance(context, new AbortController().signal), LEFTOVERS);
+    return [];
   } catch (error) {
-    log.log('WARNING', `could not remove the temporary copy for restoring tables: ${reasonOf(error)}`);
+    const place = `${parked(member?.dataDir ?? '', TABLES_LABEL)} on ${context.name}`;
+    const text = `could not remove the temporary copy in ${place}: ${reasonOf(error)}`;
+    log.log('WARNING', text);
+    return [text];
   }
 }

@@ -5,12 +5,12 @@ import type { Unfinished } from '../../import/load/unfinished.ts';
 import { asSuperuser } from '../../import/target.ts';
 import { selectRows } from '../../query.ts';
 import type { Relation } from '../table/parts.ts';
-import type { Transfer } from '../table/transfer.ts';
+import type { Origin, Transfer } from '../table/transfer.ts';
 import type { LockingStep } from './brief-locks.ts';
 import { DEFAULT_VALUE, type Dependents } from './dependents.ts';
 import { oidOf, relationObject } from './dropped.ts';
 import { addStep, type Completion, dropStatement, type ForeignKey, readKeys, validateKey } from './keys.ts';
-import { type Attachment, attachLater, takeAttachment } from './partition.ts';
+import { type Attachment, attachLater, shapeOfParent, takeAttachment } from './partition.ts';
 import { sequenceSteps } from './sequences.ts';
 
 /** What the copy's catalog says, with the final names. */
@@ -44,11 +44,13 @@ export async function takeTies(
   const drop = async (isInherited: boolean): Promise<void> => {
     for (const key of crossing) if (key.isInherited === isInherited) await query(dropStatement(key));
   };
+  const roots = tables.flatMap((each) => each.slice(0, 1));
+  const shapes = new Map<Relation, readonly string[]>();
+  for (const table of roots) shapes.set(table, await shapeOfParent(query, table));
   await drop(false);
   const attachments: Attachment[] = [];
-  for (const [table] of tables)
-    if (table !== undefined)
-      attachments.push(...(await takeAttachment(query, (work) => asSuperuser(target, work, database), table)));
+  const live: Origin['sql'] = (work) => asSuperuser(target, work, database);
+  for (const [table, shape] of shapes) attachments.push(...(await takeAttachment(query, live, table, shape)));
   await drop(true);
   const defaults = dependents.attached.filter(({ type }) => type === DEFAULT_VALUE).map(oidOf);
   return {

@@ -117,13 +117,20 @@ async function start(command: Command, request: RestoreRequest): Promise<void> {
   print(command, inspectionLines(result), { plan, result });
 }
 
-/** The copies get the names that the plan has shown. Those contain the time, so a second plan would always differ. */
+/**
+ * The copies get the names that the plan has shown. Those contain the time, so a second plan would always differ. A table that the plan
+ * has called gone must still be gone.
+ */
 async function restoreTables(command: Command, request: TablesRequest): Promise<void> {
   const { session, member, cluster } = command;
   const plan = await post(command, TABLES_API.plan, request);
   const lines = tablesPlanLines(plan, request.source.exclusive === true);
   if (!(await confirm(command, lines, plan, `Restore into database ${plan.database}?`))) return;
-  const tables = request.tables.map(({ name, as }, at) => ({ name, as: as ?? plan.tables[at]?.as ?? undefined }));
+  const tables = request.tables.map(({ name, as }, at) => ({
+    name,
+    as: as ?? plan.tables[at]?.as ?? undefined,
+    is_gone: plan.tables[at]?.as === null,
+  }));
   const task = await post(command, TABLES_API.start, { ...request, tables });
   const notice = `The restore goes on.\n${taskCommands(task, cluster)}`;
   const result = await withInterruptNotice(session, notice, () => followTask(session, member, TABLES_API.start, task));
