@@ -100,7 +100,7 @@ async function messagesOf(type: keyof typeof CHANNELS, story: Story) {
     await alerting.evaluate();
     await setImmediate();
   }
-  return sent.filter(({ status }) => status === 'firing');
+  return sent.filter(({ status, conversation }) => status === 'firing' || conversation !== undefined);
 }
 
 describe.each(['webhook', 'slack', 'pagerduty'] as const)('the first message to %s', (type) => {
@@ -134,6 +134,12 @@ test.each(['a', 'c'] as const)('the loss of %s is one incident, and a program st
   const story = { lost, backAt: 140, seconds: 230 };
   expect(await messagesOf('pagerduty', story)).toMatchObject([{ alert: 'member_down', member: lost }]);
   expect((await messagesOf('webhook', story)).at(-1)).toMatchObject({ alert: 'proxy_offline' });
+});
+
+test('a chat that first hears of a loss when it is over learns whether a failover happened', async () => {
+  expect(await messagesOf('slack', { lost: 'c', backAt: 50 })).toMatchObject([
+    { alert: 'member_down', status: 'resolved', summary: expect.stringContaining('no failover happened') },
+  ]);
 });
 
 test('a router that stops beside a running agent is reported after the usual delay', async () => {

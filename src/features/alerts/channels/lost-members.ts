@@ -16,9 +16,9 @@ const EARLIER_MS = 30_000;
 
 /** A sender that may be cut off adds nothing, because it cannot tell who is lost. */
 export function withLostMembers(notification: Notification, ledger: Ledger, snapshot: Snapshot): Notification {
-  const { status, alert, member, summary } = notification;
+  const { alert, member, summary } = notification;
   const { view, silentAgents = [] } = snapshot;
-  if (status !== 'firing' || view === undefined || isolation(snapshot) !== undefined) return notification;
+  if (!mayBeFirst(notification) || view === undefined || isolation(snapshot) !== undefined) return notification;
   const startedMs = Date.parse(notification.started_at);
   const lost = silentAgents.filter((name) => !wasDownLongBefore(name, startedMs, ledger));
   if (lost.length === 0 && alert !== 'member_down') return notification;
@@ -31,6 +31,11 @@ export function withLostMembers(notification: Notification, ledger: Ledger, snap
     ...(alert === 'failover' ? [] : [plainSummary(failoverText(startedMs, view, snapshot), ADDED_LENGTH_MAX)]),
   ];
   return { ...notification, summary: parts.join('; ') };
+}
+
+/** People first hear of a short loss when it is over. */
+function mayBeFirst({ status, alert, conversation }: Notification): boolean {
+  return status === 'firing' || (status === 'resolved' && alert === 'member_down' && conversation !== undefined);
 }
 
 function wasDownLongBefore(name: string, atMs: number, { incidents }: Ledger): boolean {
