@@ -55,7 +55,7 @@ const FEATURE_ROUTES: Readonly<Record<string, string>> = {
     GET /versions/:major, POST /archive-wal`,
   upgrade: `GET /status, GET /cleanup, POST /plan, POST /start, POST /resume, POST /undo, POST /finish,
     POST /member, GET /parts/:name, POST /source`,
-  dump: `GET /status, GET /dumps, POST /dumps, POST /restore`,
+  dump: `GET /status, GET /dumps, POST /dumps, POST /restore, POST /tables, POST /tables/plan`,
   checksums: `GET /status`,
   cache: `GET /, GET /buffers, POST /preparation/:step, GET /preparation/:step`,
   tables: `GET /advice, GET /usage`,
