@@ -81,7 +81,10 @@ export function withWholeOutages(history: ProbeHistory): ProbeHistory {
     const run = runs.at(-1);
     if (run === undefined || startOf(period) > run.toMs + run.slackMs)
       runs.push({ fromMs: startOf(period), ...end, outage });
-    else Object.assign(run, end.toMs >= run.toMs && end, { outage: moreSerious(run.outage, outage) });
+    else {
+      if (end.toMs > run.toMs || (end.toMs === run.toMs && outage !== undefined)) Object.assign(run, end);
+      run.outage = moreSerious(run.outage, outage);
+    }
   }
   const outages = runs.flatMap(({ fromMs, toMs, outage }) =>
     outage ? { ...outage, started_at: timeText(fromMs), ended_at: toMs === Infinity ? null : timeText(toMs) } : [],
@@ -107,7 +110,10 @@ function closed(history: ProbeHistory, atMs: number): ProbeHistory {
 
 function withGap(history: ProbeHistory, fromMs: number, toMs: number): ProbeHistory {
   const before = closed(history, fromMs);
-  const startedAt = notBeforeEnd(before, fromMs);
+  const last = history.outages.at(-1);
+  // An outage that a success has ended must not touch the gap, or it would be reported as lasting through it.
+  const workedMs = last === undefined || isFailing(history) ? fromMs : endOf(last) + 1;
+  const startedAt = notBeforeEnd(before, Math.max(fromMs, workedMs));
   if (Date.parse(startedAt) >= toMs) return before;
   return pruned({ ...before, gaps: [...before.gaps, { started_at: startedAt, ended_at: timeText(toMs) }] }, toMs);
 }

@@ -38,6 +38,11 @@ test.each([
   ],
   ['lasts through a handover', works(fails(fails(NEW, 10), 27, { previous: 20 }), 30), 'down 10-30; unknown '],
   ['does not include a later gap', works(works(fails(NEW, 10), 12), 30, 13), 'down 10-12; unknown 13-30'],
+  [
+    'that was seen to end is not joined with the next',
+    works(fails(works(fails(NEW, 40, { previous: 1 }), 40), 60, { previous: 39 }), 76),
+    'down 1-40 40.001-76; unknown 1-40 40.001-60',
+  ],
   ['is not made by a quick handover', works(NEW, 13, 10), 'down ; unknown '],
 ])('an outage %s', (_, history, expected) => {
   expect(secondsOf(history)).toBe(expected);
