@@ -100,16 +100,14 @@ const STRIKES: Readonly<Record<DamageKind, (scene: Scene) => void>> = {
     for (const member of cluster.members)
       bootWithin(scene, member, isRecorded && member !== victim ? LATE_MS : SOON_MS);
   },
-  /** A synchronous standby reboots as the leader dies. The leader stays away if a third member can send every commit. */
+  /** A synchronous standby reboots as the leader dies. The leader stays away if a third member has every commit. */
   standby: (scene) => {
     const { cluster, leader, voter } = scene;
     cluster.crash(leader);
     cluster.crash(voter);
-    const end = damage(scene, voter);
-    // A new clone has the commits, but its WAL may begin after the damage.
+    damage(scene, voter);
     const hasCopy = cluster.members.some(
-      ({ host: { server } }) =>
-        server !== undefined && cluster.checker.hasAllCommits(server.log()) && server.files.walFrom <= end,
+      ({ host: { server } }) => server !== undefined && cluster.checker.hasAllCommits(server.log()),
     );
     bootWithin(scene, voter, SOON_MS);
     bootWithin(scene, leader, hasCopy ? LATE_MS : SOON_MS);
