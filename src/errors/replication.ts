@@ -345,6 +345,12 @@ export const REPLICATION_ERRORS = {
     message: 'not acquiring the leader lock: the local WAL ends at {end}, but WAL was confirmed up to {needed}',
     hint: 'check the storage of pg_wal; start another member that has this WAL, or run "kornakctl failover --candidate NAME" to accept the loss',
   }),
+  laterWalUnsent: defineError({
+    code: 'KN8329',
+    message:
+      'not voting: after a restart, the local WAL ends at {end}, and {member} could not send its WAL up to {position}',
+    hint: 'that WAL may hold acknowledged commits: start the last leader, or run "kornakctl failover --candidate {member}"',
+  }),
   aheadOfPrimary: defineError({
     code: 'KN8324',
     message: 'this replica has replayed WAL that its primary lost; keeping its data and not replicating',

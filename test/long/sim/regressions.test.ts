@@ -19,6 +19,8 @@ test.each([
     found: 'the checkers protected commits of a former primary after a manual failover that accepted data loss',
   },
   { seed: 4_000_100, found: 'the model took unreadable WAL for readable once a standby had passed it on' },
+  { seed: 1_000_191, found: 'a standby with damaged WAL took over after the only other copy had failed to send it' },
+  { seed: 1_000_974, found: 'a replica took the vote of a last leader whose PostgreSQL was down for its return' },
   { seed: 67, found: "a member that missed two restores from other clusters' backups refused to start" },
   { seed: 465, found: 'a fenced primary was restarted under its lease although another member held the lock' },
   { seed: 334, found: 'a former primary followed before its WAL was compared, and confirmed commits that it lacked' },

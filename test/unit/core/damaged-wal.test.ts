@@ -366,14 +366,27 @@ describe('a restarted voter', () => {
     expect([29_999, 30_000].map((ms) => electing({}, waited(ms)).rule)).toEqual(['V26', 'V30']);
   });
 
-  test('gives up a source that sends nothing', () => {
+  describe('whose source sends nothing', () => {
     const sinceMs = NOW_MS - 10_000;
     const stalled = {
       ...waited(10_000),
       progress: { ...at1000, atMs: sinceMs },
       walFetch: { term: 10, source: 'c', sinceMs, failed: [] },
     };
-    expect(electing(ahead, electing(ahead, stalled).memory).rule).toBe('V30');
+    const afterGivingUp = (more: Partial<ClusterView>) => electing(more, electing(ahead, stalled).memory);
+
+    test('does not vote while that member runs, and names it as the candidate', () => {
+      expect(afterGivingUp(ahead)).toMatchObject({
+        rule: 'V26',
+        problem: { code: 'KN8329', hint: expect.stringContaining('--candidate c') },
+      });
+    });
+
+    test('votes if that member is in /sync and can win, if it is gone, or in a manual failover', () => {
+      expect(afterGivingUp({ ...ahead, sync: { value: syncOf('b', ['a', 'c'], 1), revision: 7 } }).rule).toBe('V30');
+      expect(afterGivingUp(alone).rule).toBe('V30');
+      expect(afterGivingUp({ ...ahead, ...forced('c') }).rule).toBe('V30');
+    });
   });
 
   test('keeps a source that is new, or still sends WAL', () => {

@@ -556,6 +556,13 @@ describe('after a total outage', () => {
       rule: 'V55',
     },
     {
+      name: 'nor does an agent that answers while its PostgreSQL is down',
+      cluster: { ...alone, last: last(false), votes: both(1000, 1100) },
+      more: { ...back, peers: new Map([['c', seen(peerStatus({ state: 'stopped' }), NOW_MS)]]) },
+      mem: { ...longAgo, better: { name: 'c', sinceMs: NOW_MS - 60_000 } },
+      rule: 'V55',
+    },
+    {
       name: 'the last leader does not wait for its own lease',
       cluster: {
         members: [member('a')],

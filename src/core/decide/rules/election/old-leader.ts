@@ -7,6 +7,7 @@ import { containsName, currentVotes, syncSetOf } from '../../../election/sync-se
 import type { ClusterView, UnguardedMark } from '../../../model/cluster.ts';
 import type { RemoteServer } from '../../../model/inspection.ts';
 import { comparePositions } from '../../../model/lsn.ts';
+import { known } from '../../../model/seen.ts';
 import { sizeText } from '../../../model/units.ts';
 import { parseSyncNames } from '../../../sync/sync-names.ts';
 import { waitsForStandby } from '../../../model/waiting-commits.ts';
@@ -107,11 +108,13 @@ export function awaitLeaseExpiry(ctx: Context): Ruling | undefined {
   };
 }
 
-/** The member's vote is not ahead of this one, or the member is reachable and can lead. A vote alone may outlive its owner. */
+/** The member's vote is not ahead of this one, or its PostgreSQL is not known to be down. A vote alone may outlive the server. */
 function isAccountedFor({ obs }: Context, { view, standby }: Vacant, name: string): boolean {
   const vote = currentVotes(view).find((each) => each.name === name);
   if (vote === undefined) return false;
-  return comparePositions(vote.position, positionOf(standby)) <= 0 || obs.peers.get(name)?.kind !== 'unknown';
+  if (comparePositions(vote.position, positionOf(standby)) <= 0) return true;
+  const answer = obs.peers.get(name);
+  return answer === undefined || known(answer)?.state === 'running';
 }
 
 function isWorthAwaiting(ctx: Context, it: Vacant, last: string): boolean {

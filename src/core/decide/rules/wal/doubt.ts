@@ -2,6 +2,7 @@
 // votes (docs/adr/0040-elections-count-readable-wal.md).
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { containsName, currentVotes, syncSetOf } from '../../../election/sync-set.ts';
+import { lacksRecord } from '../../../election/wal-evidence.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
 import type { FollowTarget } from '../../../model/job.ts';
 import { comparePositions, positionToText, type WalPosition } from '../../../model/lsn.ts';
@@ -184,23 +185,37 @@ function waitForPositions(ctx: Context, it: Vacant): Ruling | undefined {
   };
 }
 
+/** Another member of /sync has voted with that WAL. If it could not send it, it may need this member's vote to win. */
+function isCovered({ me }: Context, { view }: Vacant, needed: WalPosition): boolean {
+  return currentVotes(view).some(
+    ({ name, position }) =>
+      name !== me && containsName(syncSetOf(view), name) && comparePositions(position, needed) >= 0,
+  );
+}
+
+/** A running member has later WAL and could not send it. Nothing shows that this member had not confirmed it before its restart. */
+function waitForUnsent(ctx: Context, it: Vacant): Ruling | undefined {
+  const own = positionOf(it.standby);
+  const { failed } = fetchOf(ctx, it);
+  const source = sourcesBeyond(ctx, it, own).find(
+    ({ name, position }) => failed.includes(name) && lacksRecord(own, position),
+  );
+  if (source === undefined || isCovered(ctx, it, source.position)) return undefined;
+  const values = { end: positionToText(own), member: source.name, position: positionToText(source.position) };
+  return { ...asError(REPLICATION_ERRORS.laterWalUnsent(values)), wakeInMs: LIMITS.nudgeMs };
+}
+
 /** Rule V26. A vote below what this member has confirmed would let a candidate without those commits win. */
 export function withholdVote(ctx: Context): Ruling | undefined {
   const it = doubted(ctx);
   if (it === undefined || forcedCandidate(it.view) !== undefined) return undefined;
   // I11: a member that lost WAL in a restart looks like any other. Only the positions of the others can show the loss
   // before its vote counts.
-  const waiting = waitAfterLoss(ctx) ?? (hasVoted(ctx, it) ? undefined : waitForPositions(ctx, it));
+  const waiting =
+    waitAfterLoss(ctx) ?? (hasVoted(ctx, it) ? undefined : (waitForPositions(ctx, it) ?? waitForUnsent(ctx, it)));
   if (waiting !== undefined) return waiting;
-  // A member that has the missing WAL and could not send it may need this vote to win.
   const needed = shortfallOf(ctx, it.view, it.standby);
-  const isCovered =
-    needed !== undefined &&
-    currentVotes(it.view).some(
-      ({ name, position }) =>
-        name !== ctx.me && containsName(syncSetOf(it.view), name) && comparePositions(position, needed) >= 0,
-    );
-  return isCovered ? undefined : waitWhileShort(ctx, it);
+  return needed !== undefined && isCovered(ctx, it, needed) ? undefined : waitWhileShort(ctx, it);
 }
 
 /** Without synchronous replication a member with unreadable WAL may lead, but one that can read more goes first. */
