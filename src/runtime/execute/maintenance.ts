@@ -1,12 +1,13 @@
 // Steps for entering and leaving maintenance mode. While this member's maintenance marker exists in etcd, no other member acquires
 // the leader lock and this PostgreSQL is not fenced.
+import type { Result } from '../../core/basics/result.ts';
 import { encodeUnguarded } from '../../core/layout/own-keys.ts';
 import { BUDGETS } from '../budgets.ts';
 import { DONE, notDone, type Perform, type StepOutcome } from './step-context.ts';
 import { fromTxn } from './store-outcome.ts';
 
-function unlessRefused(refusal: string | undefined): StepOutcome {
-  return refusal === undefined ? DONE : notDone(refusal);
+function fromResult(result: Result): StepOutcome {
+  return result.kind === 'succeeded' ? DONE : notDone(result.why);
 }
 
 /** Compares the term record and /config, so a delayed write cannot create the marker after a new term or after the pause has ended. */
@@ -28,10 +29,9 @@ export const markUnguarded: Perform<'markUnguarded'> = async ({ systemId, termRe
   return fromTxn(outcome);
 };
 
-export const standDown: Perform<'standDown'> = async (_step, { keeper }) => unlessRefused(await keeper.standDown());
+export const standDown: Perform<'standDown'> = async (_step, { keeper }) => fromResult(await keeper.standDown());
 
-export const armGuard: Perform<'armGuard'> = async ({ term }, { keeper }) =>
-  unlessRefused(await keeper.guardAgain(term));
+export const armGuard: Perform<'armGuard'> = async ({ term }, { keeper }) => fromResult(await keeper.guardAgain(term));
 
 /** Also compares /config: a later pause relies on the existing marker, so a delayed deletion must not remove it. */
 export const clearUnguarded: Perform<'clearUnguarded'> = async (

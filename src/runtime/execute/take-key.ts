@@ -28,8 +28,8 @@ export const takeKey: Perform<'takeKey'> = async ({ takeOver }, context) => {
 export const moveKey: Perform<'moveKey'> = async ({ takeOver }, context) => {
   const lease = await context.store.grantLease(takeOver.leaderTtlMs, { budgetMs: budgetOf(takeOver) });
   if (lease.kind !== 'alive') return NO_LEASE;
-  const refusal = await context.keeper.suspend(lease);
-  const outcome = refusal === undefined ? await putKey(takeOver, lease, context) : notDone(refusal);
+  const suspended = await context.keeper.suspend(lease);
+  const outcome = suspended.kind === 'succeeded' ? await putKey(takeOver, lease, context) : notDone(suspended.why);
   context.keeper.resume();
   return outcome;
 };
@@ -132,21 +132,21 @@ async function termBegins(
 ): Promise<StepOutcome> {
   // Writes sent during the previous term compare that term, so they can no longer be applied.
   for (const write of ['sync', 'failsafe', 'vote', 'release'] as const) context.unsettled.settle(write);
-  const refusal = await context.keeper.begin({
+  const begun = await context.keeper.begin({
     term,
     leaseId: lease.leaseId,
     ttlMs: lease.ttlMs,
     sentAtMs: lease.sentAtMs,
     unguarded: takeOver.unguarded,
   });
-  if (refusal === undefined) return DONE;
+  if (begun.kind === 'succeeded') return DONE;
   // PostgreSQL is running as primary: keep the key until it is fenced, and leave the guard armed.
-  if (takeOver.goesOn === true) return notDone(`cannot continue as leader: ${refusal}`);
+  if (takeOver.goesOn === true) return notDone(`cannot continue as leader: ${begun.why}`);
   await context.transactor.commit(leaderIsOurs(context, term), [{ kind: 'delete', key: context.keys.leader }]);
   await revoke(lease.leaseId, 0, context);
   // The guard may have accepted the order without answering, and would then kill a standby at the deadline.
   await context.guard.disarm(BUDGETS.guard);
-  return notDone(`released the leader lock: ${refusal}`);
+  return notDone(`released the leader lock: ${begun.why}`);
 }
 
 function isOurs(key: KeyValue | undefined, leaseId: LeaseId, { self }: StepContext): boolean {

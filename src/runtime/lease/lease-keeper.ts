@@ -1,5 +1,6 @@
 // Holds the leader lease and renews it on its own timer, for as long as the core's last verdict allows that and is recent. A new
 // deadline counts only after the guard has confirmed that it enforces it. Loss of the lease is reported immediately.
+import { failed, type Result, SUCCEEDED } from '../../core/basics/result.ts';
 import type { LeaseState } from '../../core/model/observation.ts';
 import type { FailsafeCall, LeaseVerdict } from '../../core/model/plan.ts';
 import { ETCD_ERRORS } from '../../errors/etcd.ts';
@@ -91,8 +92,8 @@ export class LeaseKeeper {
     return { ...this.held, reached: this.rounds.reached(), unconfirmed: this.rounds.unconfirmed() };
   }
 
-  /** Arms the guard for a new term and starts renewing. Returns the reason if the guard does not confirm that it is armed. */
-  async begin(start: NewTerm): Promise<string | undefined> {
+  /** Arms the guard for a new term and starts renewing. Fails if the guard does not confirm that it is armed. */
+  async begin(start: NewTerm): Promise<Result> {
     const { clock } = this.options;
     const held: Held = {
       kind: 'held',
@@ -104,13 +105,13 @@ export class LeaseKeeper {
       unguarded: start.unguarded,
     };
     const asked = this.rounds.end();
-    const refusal = await this.arm(held);
-    if (refusal !== undefined) return refusal;
-    if (clock.bootMs() >= held.deadlineMs) return 'the lease deadline has already passed';
+    const armed = await this.arm(held);
+    if (armed.kind === 'failed') return armed;
+    if (clock.bootMs() >= held.deadlineMs) return failed('the lease deadline has already passed');
     if (asked !== undefined && this.orders.areSettled()) this.rounds.forget(asked);
     this.hold(held, start.sentAtMs + renewalPace(start.ttlMs).intervalMs);
     this.options.watchdog?.renewed(start.sentAtMs, start.ttlMs);
-    return undefined;
+    return SUCCEEDED;
   }
 
   /** Takes over a lease that the local guard already enforces, and renews it immediately. */
@@ -128,16 +129,18 @@ export class LeaseKeeper {
   /**
    * Prepares to move the key to the lease `next`. Renewals stop until `resume`, and the guard enforces a deadline that is safe
    * under both leases. The guard's order matches neither key, so no restarted agent adopts a term that the transaction in flight
-   * may end. Returns the reason for a failure.
+   * may end.
    */
-  async suspend(next: Pick<NewTerm, 'leaseId' | 'sentAtMs' | 'ttlMs'>): Promise<string | undefined> {
-    if (this.held === undefined || this.rounds.isRunning()) return 'the lease is not held, or etcd is not renewing it';
+  async suspend(next: Pick<NewTerm, 'leaseId' | 'sentAtMs' | 'ttlMs'>): Promise<Result> {
+    if (this.held === undefined || this.rounds.isRunning())
+      return failed('the lease is not held, or etcd is not renewing it');
     const untilMs = Math.min(this.held.deadlineMs, this.deadline(next.sentAtMs, next.ttlMs));
     const held = { ...this.held, deadlineMs: untilMs, ttlMs: Math.min(this.held.ttlMs, next.ttlMs) };
     this.isSuspended = true;
     this.hold(held, 0);
-    const refusal = await this.arm({ ...held, leaseId: next.leaseId });
-    return refusal ?? (this.orders.areSettled() ? undefined : 'an earlier order may still reach the guard');
+    const armed = await this.arm({ ...held, leaseId: next.leaseId });
+    if (armed.kind === 'failed') return armed;
+    return this.orders.areSettled() ? SUCCEEDED : failed('an earlier order may still reach the guard');
   }
 
   resume(): void {
@@ -145,35 +148,36 @@ export class LeaseKeeper {
     this.schedule();
   }
 
-  /** Disarms the guard once the maintenance marker exists. The lease is still renewed. Returns the reason for a failure. */
-  standDown(): Promise<string | undefined> {
+  /** Disarms the guard once the maintenance marker exists. The lease is still renewed. */
+  standDown(): Promise<Result> {
     return this.orders.enqueue(async () => {
-      const refusal = await this.orders.disarm();
-      if (refusal !== undefined) return refusal;
+      const disarmed = await this.orders.disarm();
+      if (disarmed.kind === 'failed') return disarmed;
       if (this.held !== undefined) this.hold({ ...this.held, failsafeSinceMs: undefined, unguarded: true }, this.dueMs);
-      return undefined;
+      return SUCCEEDED;
     });
   }
 
-  /** Renews the lease and arms the guard again after maintenance mode. Returns the reason for a failure. */
-  async guardAgain(term: number): Promise<string | undefined> {
+  /** Renews the lease and arms the guard again after maintenance mode. */
+  async guardAgain(term: number): Promise<Result> {
     const { held, epoch } = this;
-    if (held?.term !== term) return 'no lease is held for that term';
-    if (!held.unguarded) return undefined;
+    if (held?.term !== term) return failed('no lease is held for that term');
+    if (!held.unguarded) return SUCCEEDED;
     const { store } = this.options;
     const { intervalMs } = renewalPace(held.ttlMs);
     const requestMs = Math.min(held.ttlMs / 6, BUDGETS.lease);
     const lease = await store.keepAlive(held.leaseId, { budgetMs: requestMs });
-    if (lease.kind !== 'alive') return 'could not renew the lease in etcd';
+    if (lease.kind !== 'alive') return failed('could not renew the lease in etcd');
     const outcome = await readOwnKey(store, this.ownKey(held), requestMs);
-    if (!isOwnKey(outcome, this.ownKey(held))) return 'could not verify the leader key in etcd';
+    if (!isOwnKey(outcome, this.ownKey(held))) return failed('could not verify the leader key in etcd');
     const { sentAtMs } = lease;
     const ttlMs = Math.min(lease.ttlMs, held.ttlMs);
     const guarded: Held = { ...held, ttlMs, deadlineMs: this.deadline(sentAtMs, ttlMs), unguarded: false };
-    const refusal = await this.orders.enqueue(() => this.orders.arm(guarded));
-    if (refusal !== undefined || epoch !== this.epoch) return refusal ?? 'the lease has changed meanwhile';
+    const armed = await this.orders.enqueue(() => this.orders.arm(guarded));
+    if (armed.kind === 'failed') return armed;
+    if (epoch !== this.epoch) return failed('the lease has changed meanwhile');
     this.hold(guarded, sentAtMs + intervalMs);
-    return undefined;
+    return SUCCEEDED;
   }
 
   /** Sets the core's verdict on renewing. If the loop hangs, the verdict becomes too old and renewals stop. */
@@ -304,7 +308,7 @@ export class LeaseKeeper {
     this.cancelFailsafeTimer = this.options.clock.after(requestMs, () => this.askMembers());
     // An exception here must not prevent the deadline from being enforced.
     const result = await this.tryRenewal(held, epoch).catch((error: unknown) =>
-      this.failed(RUNTIME_ERRORS.internalError({ component: 'the lease renewal', detail: String(error) })),
+      this.tryAgain(RUNTIME_ERRORS.internalError({ component: 'the lease renewal', detail: String(error) })),
     );
     if (epoch !== this.epoch) return;
     this.cancelFailsafeTimer();
@@ -350,11 +354,11 @@ export class LeaseKeeper {
     // The failsafe grants are about to be cancelled, so the deadline may move back to that of the lease.
     const isInFailsafe = this.held?.failsafeSinceMs !== undefined;
     if (!isInFailsafe && next.deadlineMs <= held.deadlineMs) return 'again';
-    const refusal = await this.arm(next);
+    const armed = await this.arm(next);
     if (epoch !== this.epoch) return 'over';
     this.checkDeadline();
     if (epoch !== this.epoch) return 'over';
-    if (refusal !== undefined) return this.failed(RUNTIME_ERRORS.deadlineNotExtended({ detail: refusal }));
+    if (armed.kind === 'failed') return this.tryAgain(RUNTIME_ERRORS.deadlineNotExtended({ detail: armed.why }));
     this.held = next;
     this.watchDeadline(next);
     this.options.watchdog?.renewed(lease.sentAtMs, lease.ttlMs);
@@ -371,25 +375,25 @@ export class LeaseKeeper {
   private async extendByGrants(sentAtMs: number, call: FailsafeCall, isStill: () => boolean): Promise<void> {
     const { epoch } = this;
     const { grantMs, watchdogGrantMs = grantMs } = call;
-    const refusal = await this.orders.enqueue(async () => {
-      if (this.held === undefined || epoch !== this.epoch || !isStill()) return undefined;
+    const result = await this.orders.enqueue(async () => {
+      if (this.held === undefined || epoch !== this.epoch || !isStill()) return SUCCEEDED;
       // The grants confirm the leader even while its lease lasts longer than they do.
       const held: Held = { ...this.held, confirmedMs: this.options.clock.bootMs(), confirmedBy: 'grants' };
       this.held = held;
       const failsafeSinceMs = held.failsafeSinceMs ?? this.options.clock.bootMs();
       const next: Held = { ...held, deadlineMs: this.deadline(sentAtMs, grantMs, watchdogGrantMs), failsafeSinceMs };
-      if (next.deadlineMs <= held.deadlineMs) return undefined;
-      const why = await this.orders.arm(next);
+      if (next.deadlineMs <= held.deadlineMs) return SUCCEEDED;
+      const armed = await this.orders.arm(next);
       this.checkDeadline();
-      if (why === undefined && epoch === this.epoch && isStill()) {
+      if (armed.kind === 'succeeded' && epoch === this.epoch && isStill()) {
         this.held = next;
         this.watchDeadline(next);
         if (held.failsafeSinceMs === undefined) this.options.onChange('failsafe mode began');
         this.options.watchdog?.renewed(sentAtMs, watchdogGrantMs);
       }
-      return why;
+      return armed;
     });
-    if (refusal !== undefined) this.failed(RUNTIME_ERRORS.deadlineNotExtended({ detail: refusal }));
+    if (result.kind === 'failed') this.tryAgain(RUNTIME_ERRORS.deadlineNotExtended({ detail: result.why }));
   }
 
   private deadline(sentAtMs: number, ttlMs: number, watchdogTtlMs = ttlMs): number {
@@ -399,16 +403,16 @@ export class LeaseKeeper {
     );
   }
 
-  private arm(held: Held): Promise<string | undefined> {
+  private arm(held: Held): Promise<Result> {
     const isUnguarded = (): boolean => this.held?.term === held.term && this.held.unguarded;
-    return this.orders.enqueue(async () => (held.unguarded || isUnguarded() ? undefined : await this.orders.arm(held)));
+    return this.orders.enqueue(async () => (held.unguarded || isUnguarded() ? SUCCEEDED : await this.orders.arm(held)));
   }
 
   private ownKey({ leaseId, term }: Held): OwnKey {
     return { key: this.options.leaderKey, name: this.options.name, leaseId, term };
   }
 
-  private failed(problem: Problem): Renewal {
+  private tryAgain(problem: Problem): Renewal {
     if (this.failures === 0) this.options.onTrouble(problem);
     return 'again';
   }
@@ -419,7 +423,7 @@ export class LeaseKeeper {
       this.options.onFailing?.();
     }
     this.askMembers();
-    return this.failed(problem);
+    return this.tryAgain(problem);
   }
 
   /** etcd can expire a lease that was renewed in time (docs/adr/0023). Until the deadline, the core may re-create the key. */
@@ -438,7 +442,7 @@ export class LeaseKeeper {
       this.held?.failsafeSinceMs !== undefined && this.policy.failsafe(this.held)?.mayLeadAgain === true;
     if (!isCoveredByGrants) return this.ended(problem);
     this.options.onChange(problem.message);
-    return this.failed(RUNTIME_ERRORS.keyMissingInFailsafe({ cause: problem.message }));
+    return this.tryAgain(RUNTIME_ERRORS.keyMissingInFailsafe({ cause: problem.message }));
   }
 
   /** A key with this member's name may be the one that is being re-created right now. */

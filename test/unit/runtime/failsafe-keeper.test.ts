@@ -1,5 +1,6 @@
 // The lease keeper while etcd is unreachable: what extends the deadline, what ends the lease, and how failsafe mode ends.
 import { beforeEach, expect, test } from 'vitest';
+import { SUCCEEDED } from '../../../src/core/basics/result.ts';
 import type { FailsafeCall, LeaseVerdict } from '../../../src/core/model/plan.ts';
 import { RUNTIME_ERRORS } from '../../../src/errors/runtime.ts';
 import type { GrantAnswer } from '../../../src/ports/peers.ts';
@@ -250,7 +251,7 @@ test('a new term ends failsafe mode and cancels the grants', async () => {
   store.leases.clear();
   isStoreUp = true;
   const start = await takeKey(store, TTL_MS);
-  expect(await keeper.begin(start)).toBeUndefined();
+  expect(await keeper.begin(start)).toEqual(SUCCEEDED);
   await live(200);
   expect(keeper.state()).toMatchObject({ kind: 'held', term: start.term });
   expect(isInFailsafe()).toBe(false);

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { failed, SUCCEEDED } from '../../../src/core/basics/result.ts';
 import type { Guard, GuardAnswer, GuardOrder } from '../../../src/ports/guard.ts';
 import { GuardOrders } from '../../../src/runtime/lease/guard-orders.ts';
 import { realClock } from '../../support/real-clock.ts';
@@ -20,7 +21,7 @@ const obeyed = (order: GuardOrder): Promise<GuardAnswer> =>
 test('an exception does not block later orders', async () => {
   const orders = ordersTo(obeyed);
   await expect(orders.enqueue(() => Promise.reject(new Error('broken')))).rejects.toThrow('broken');
-  expect(await orders.enqueue(() => orders.arm(ORDER))).toBeUndefined();
+  expect(await orders.enqueue(() => orders.arm(ORDER))).toEqual(SUCCEEDED);
 });
 
 test('an order is sent only after the previous one is answered', async () => {
@@ -37,18 +38,18 @@ test('an order is sent only after the previous one is answered', async () => {
   await Promise.resolve();
   expect(reported).toEqual([1]);
   answer?.();
-  expect([await first, await second, reported]).toEqual([undefined, undefined, [1, 2]]);
+  expect([await first, await second, reported]).toEqual([SUCCEEDED, SUCCEEDED, [1, 2]]);
 });
 
 test('waits for a guard that an overloaded machine delays by most of a second', async () => {
   const slow = (order: GuardOrder, budgetMs: number): Promise<GuardAnswer> =>
     budgetMs < 800 ? Promise.resolve({ kind: 'unanswered', why: 'late' }) : obeyed(order);
-  expect(await ordersTo(slow).arm(ORDER)).toBeUndefined();
+  expect(await ordersTo(slow).arm(ORDER)).toEqual(SUCCEEDED);
 });
 
 test('an unanswered order may arrive until its own deadline', async () => {
   const orders = ordersTo(() => Promise.resolve({ kind: 'unanswered', why: 'stopped' }), 1_000);
   expect(orders.areSettled()).toBe(true);
-  expect(await orders.arm({ ...ORDER, deadlineMs: 1_001 })).toBe('the guard does not answer: stopped');
+  expect(await orders.arm({ ...ORDER, deadlineMs: 1_001 })).toEqual(failed('the guard does not answer: stopped'));
   expect(orders.areSettled()).toBe(false);
 });

@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
+import { failed, SUCCEEDED } from '../../../src/core/basics/result.ts';
 import { RUNTIME_ERRORS } from '../../../src/errors/runtime.ts';
 import type { LeaseKeeper, NewTerm } from '../../../src/runtime/lease/lease-keeper.ts';
 import { deadlineMs } from '../../../src/runtime/lease/lease-times.ts';
@@ -20,7 +21,7 @@ beforeEach(() => {
 
 async function lead(): Promise<NewTerm> {
   const start = await takeKey(store, TTL_MS);
-  expect(await keeper.begin(start)).toBeUndefined();
+  expect(await keeper.begin(start)).toEqual(SUCCEEDED);
   return start;
 }
 
@@ -50,7 +51,7 @@ test('a new term is held once the guard enforces its deadline', async () => {
 test('while the key moves to a shorter lease, the guard enforces that lease with an order that cannot be adopted', async () => {
   const { term, leaseId } = await lead();
   const next = { leaseId: 'next', sentAtMs: clock.nowMs, ttlMs: 3_000 };
-  expect(await keeper.suspend(next)).toBeUndefined();
+  expect(await keeper.suspend(next)).toEqual(SUCCEEDED);
   say('renew');
   await clock.advance(2_100);
   expect(guard.current).toMatchObject({
@@ -64,8 +65,8 @@ test('while the key moves to a shorter lease, the guard enforces that lease with
 
 test('a guard that does not answer prevents a new term', async () => {
   guard.answers = false;
-  expect(await keeper.begin({ term: 2, leaseId: 'x', ttlMs: TTL_MS, sentAtMs: clock.nowMs, unguarded: false })).toMatch(
-    /guard/,
+  expect(await keeper.begin({ term: 2, leaseId: 'x', ttlMs: TTL_MS, sentAtMs: clock.nowMs, unguarded: false })).toEqual(
+    failed(expect.stringMatching(/guard/)),
   );
   expect(keeper.state().kind).toBe('none');
 });
@@ -196,7 +197,7 @@ test('renewals stop when the verdict of a hung loop becomes too old', async () =
 
 test('renewals continue if an overloaded machine delays the loop for seconds', async () => {
   const start = await takeKey(store, 3_000);
-  expect(await keeper.begin(start)).toBeUndefined();
+  expect(await keeper.begin(start)).toEqual(SUCCEEDED);
   for (let cycle = 0; cycle < 3; cycle += 1) {
     say('renew');
     await clock.advance(4_500);
@@ -307,7 +308,7 @@ test('an exception in a renewal does not keep the deadline from passing (known f
 
 test('with the guard disarmed, the lease is still renewed and losing it does not fence', async () => {
   const { term } = await lead();
-  expect(await keeper.standDown()).toBeUndefined();
+  expect(await keeper.standDown()).toEqual(SUCCEEDED);
   expect(guard.current.kind).toBe('disarmed');
   say('renew');
   await clock.advance(2_100);
@@ -324,7 +325,7 @@ test('with the guard disarmed, the lease is still renewed and losing it does not
 test('the lease stays guarded if the guard does not confirm that it is disarmed', async () => {
   await lead();
   guard.answers = false;
-  expect(await keeper.standDown()).toMatch(/guard/);
+  expect(await keeper.standDown()).toEqual(failed(expect.stringMatching(/guard/)));
   guard.answers = true;
   expect(keeper.state()).toMatchObject({ kind: 'held', unguarded: false });
   await clock.advance(TTL_MS);
@@ -336,7 +337,7 @@ test('the guard is armed again only after a renewal', async () => {
   await keeper.standDown();
   await clock.advance(1_500);
   const sentAtMs = clock.nowMs;
-  expect(await keeper.guardAgain(term)).toBeUndefined();
+  expect(await keeper.guardAgain(term)).toEqual(SUCCEEDED);
   expect(armedUntilMs()).toBe(deadlineMs(sentAtMs, TTL_MS));
   expect(keeper.state()).toMatchObject({ kind: 'held', term, unguarded: false });
 });
@@ -345,7 +346,7 @@ test('if another member holds the key of an unguarded lease, the guard is not ar
   const { term } = await lead();
   await keeper.standDown();
   store.write(LEADER_KEY, 'bob', 'other');
-  expect(await keeper.guardAgain(term)).toMatch(/leader key/);
+  expect(await keeper.guardAgain(term)).toEqual(failed(expect.stringMatching(/leader key/)));
   expect(guard.current.kind).toBe('disarmed');
   say('renew');
   await clock.advance(2_100);
