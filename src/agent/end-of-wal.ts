@@ -27,8 +27,8 @@ export async function endOfWal(
   const { dir, majorVersion } = found.binaries;
   const readControl = async (): Promise<ControlFile> => {
     const file = await readControlData(programIn(dir, 'pg_controldata', options), dataDir, deadline);
-    if (typeof file === 'string') throw new Error(file);
-    return file;
+    if (file.kind === 'failed') throw new Error(file.why);
+    return file.value;
   };
   const file = await readControl();
   const waldump = { program: programIn(dir, 'pg_waldump', options), majorVersion, runAs, deadline };

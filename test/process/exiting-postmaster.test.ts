@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
+import { succeeded } from '../../src/core/basics/result.ts';
 import { isOnlyArchiving } from '../../src/postgres/jobs/archiving/last-archiving.ts';
 import { PROCESS_CLOCK } from '../../src/system/process-clock.ts';
 import { childPids, title } from '../../src/system/process-table.ts';
@@ -12,7 +13,7 @@ test.each([
 ])('a postmaster without children: %o', async ({ wasPrimary, state, isDone }) => {
   const postmaster = spawn('sleep', ['60']);
   onTestFinished(() => void postmaster.kill());
-  const directory = { control: () => Promise.resolve({ control: { state } }) };
+  const directory = { control: () => Promise.resolve(succeeded({ control: { state } })) };
   const context = { directory, binaries: {}, deadline: { clock: PROCESS_CLOCK } };
   expect(await isOnlyArchiving(context as never, { pid: postmaster.pid } as never, wasPrimary)).toBe(isDone);
 });
@@ -26,7 +27,7 @@ test.for([
   const postmaster = spawn('bash', ['-c', '(read -r _) <&0 & (exec -a "postgres: $0" cat) <&0 & wait', text]);
   onTestFinished(() => void postmaster.stdin.end());
   await expect.poll(() => childPids(postmaster).map(title), { timeout: 10_000 }).toContain(`postgres: ${text}`);
-  const directory = { control: () => Promise.resolve({ control: { state } }) };
+  const directory = { control: () => Promise.resolve(succeeded({ control: { state } })) };
   const context = { directory, binaries: {}, deadline: { clock: PROCESS_CLOCK } };
   expect(await isOnlyArchiving(context, postmaster, true)).toBe(isDone);
 });

@@ -46,15 +46,15 @@ export const INSPECT_DATA = defineCall({
     const readControl = () => readControlData(join(binDir, 'pg_controldata'), dataDir, context.deadline);
     for (let scans = 1; ; scans++) {
       const file = await readControl();
-      if (typeof file === 'string') return { systemId: undefined, why: file };
-      const { systemId, redoLsn } = file.control;
-      const data = await readWal(database, file, context).catch((error: unknown) => ({
+      if (file.kind === 'failed') return { systemId: undefined, why: file.why };
+      const { systemId, redoLsn } = file.value.control;
+      const data = await readWal(database, file.value, context).catch((error: unknown) => ({
         systemId,
         why: reasonOf(error),
       }));
       // A checkpoint of a running server recycles the segments that the scan needs.
       const after = await readControl();
-      if (scans === SCANS_MAX || typeof after === 'string' || after.control.redoLsn === redoLsn)
+      if (scans === SCANS_MAX || after.kind === 'failed' || after.value.control.redoLsn === redoLsn)
         return { ...data, config };
     }
   },

@@ -2,6 +2,7 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
+import { type Result, succeeded } from '../../../core/basics/result.ts';
 import type { DataDirectory } from '../../../core/model/local-postgres.ts';
 import { type ControlFile, readControlData } from '../formats/control-data.ts';
 import { decodeControlFile } from '../formats/control-file.ts';
@@ -21,7 +22,7 @@ const ENTRIES_SHOWN = 5;
 /** Reports the state of the data directory. Reads pg_control only if it has changed. */
 export class DataDirectoryReader {
   readonly #options: PostgresOptions;
-  #last: { readonly writtenMs: number; readonly askedMs: number; readonly file: ControlFile | string } | undefined;
+  #last: { readonly writtenMs: number; readonly askedMs: number; readonly file: ControlFile } | undefined;
   /** The cluster for which decoding pg_control has given the same result as pg_controldata. */
   #systemId: string | undefined;
 
@@ -39,8 +40,8 @@ export class DataDirectoryReader {
     if (unfinished !== undefined) return { kind: 'unfinished', work: unfinishedFrom(unfinished) };
     if (controlMs === undefined) return { kind: 'foreign', what: describe(this.#options.dataDir, entries) };
     const file = await this.#controlOf(controlMs, binDir, freshWithinMs, deadline);
-    if (typeof file === 'string') return { kind: 'unreadable', why: file };
-    return { kind: 'cluster', control: file.control, standbySignal: hasSignal, backupLabel: hasBackupLabel };
+    if (file.kind === 'failed') return { kind: 'unreadable', why: file.why };
+    return { kind: 'cluster', control: file.value.control, standbySignal: hasSignal, backupLabel: hasBackupLabel };
   }
 
   /** The cached result includes what was read from pg_wal, which may have been missing then. */
@@ -48,7 +49,7 @@ export class DataDirectoryReader {
     this.#last = undefined;
   }
 
-  async control(binDir: string, freshWithinMs: number, deadline: Deadline): Promise<ControlFile | string> {
+  async control(binDir: string, freshWithinMs: number, deadline: Deadline): Promise<Result<ControlFile>> {
     const { mtimeMs } = await stat(join(this.#options.dataDir, 'global/pg_control'));
     return this.#controlOf(mtimeMs, binDir, freshWithinMs, deadline);
   }
@@ -57,10 +58,11 @@ export class DataDirectoryReader {
    * For a server that has just exited. pg_control can no longer change, so the result is cached however recent the file
    * is.
    */
-  async lastControl(binDir: string, deadline: Deadline): Promise<ControlFile | string> {
+  async lastControl(binDir: string, deadline: Deadline): Promise<Result<ControlFile>> {
     const { mtimeMs } = await stat(join(this.#options.dataDir, 'global/pg_control'));
     const file = await this.#controlOf(mtimeMs, binDir, 0, deadline);
-    if (typeof file !== 'string') this.#last = { writtenMs: mtimeMs, askedMs: deadline.clock.bootMs(), file };
+    if (file.kind === 'succeeded')
+      this.#last = { writtenMs: mtimeMs, askedMs: deadline.clock.bootMs(), file: file.value };
     return file;
   }
 
@@ -69,37 +71,41 @@ export class DataDirectoryReader {
     binDir: string,
     freshWithinMs: number,
     deadline: Deadline,
-  ): Promise<ControlFile | string> {
+  ): Promise<Result<ControlFile>> {
     const nowMs = deadline.clock.bootMs();
     const last = this.#last;
-    if (last !== undefined && (last.writtenMs === mtimeMs || nowMs - last.askedMs < freshWithinMs)) return last.file;
-    const file = await withCheckpointEnd(await this.#readControl(binDir, deadline), this.#options);
+    if (last !== undefined && (last.writtenMs === mtimeMs || nowMs - last.askedMs < freshWithinMs))
+      return succeeded(last.file);
+    const read = await this.#readControl(binDir, deadline);
+    if (read.kind === 'failed') {
+      this.#last = undefined;
+      return read;
+    }
+    const file = await withCheckpointEnd(read.value, this.#options);
     // A second write within one tick of the file system's clock would not change the modification time.
     // No write follows that of a completed shutdown so soon.
-    const isShutDown = typeof file !== 'string' && file.control.state === 'shut down';
+    const isShutDown = file.control.state === 'shut down';
     const isSettled = isShutDown || Date.now() - mtimeMs > FILE_CLOCK_TICK_MS || freshWithinMs > 0;
-    this.#last = typeof file === 'string' || !isSettled ? undefined : { writtenMs: mtimeMs, askedMs: nowMs, file };
-    return file;
+    this.#last = isSettled ? { writtenMs: mtimeMs, askedMs: nowMs, file } : undefined;
+    return succeeded(file);
   }
 
   /** Uses pg_controldata until the decoder has agreed with it once, and for any file that cannot be decoded. */
-  async #readControl(binDir: string, deadline: Deadline): Promise<ControlFile | string> {
+  async #readControl(binDir: string, deadline: Deadline): Promise<Result<ControlFile>> {
     const { dataDir } = this.#options;
     const bytes = await readFile(join(dataDir, 'global/pg_control')).catch(() => undefined);
     const decoded = bytes && decodeControlFile(bytes);
-    if (decoded !== undefined && decoded.control.systemId === this.#systemId) return decoded;
+    if (decoded !== undefined && decoded.control.systemId === this.#systemId) return succeeded(decoded);
     const file = await readControlData(programIn(binDir, 'pg_controldata', this.#options), dataDir, deadline);
-    this.#systemId = isDeepStrictEqual(decoded, file) ? decoded?.control.systemId : undefined;
+    this.#systemId =
+      file.kind === 'succeeded' && isDeepStrictEqual(decoded, file.value) ? decoded?.control.systemId : undefined;
     return file;
   }
 }
 
 /** Adds the positions around the last record, which is known only after a clean shutdown of a primary. */
-async function withCheckpointEnd(
-  file: ControlFile | string,
-  { dataDir }: PostgresOptions,
-): Promise<ControlFile | string> {
-  if (typeof file === 'string' || file.control.state !== 'shut down') return file;
+async function withCheckpointEnd(file: ControlFile, { dataDir }: PostgresOptions): Promise<ControlFile> {
+  if (file.control.state !== 'shut down') return file;
   const { checkpointTimeline, checkpointLsn } = file.control;
   const walDir = join(dataDir, 'pg_wal');
   const [checkpointEndLsn, beforeCheckpointLsn] = await Promise.all([

@@ -1,3 +1,4 @@
+import { failed, type Result, succeeded } from '../../../core/basics/result.ts';
 import { LSN_ZERO, lsnFromText, type Lsn } from '../../../core/model/lsn.ts';
 import type { ControlData, ControlState } from '../../../core/model/local-postgres.ts';
 import type { Deadline } from '../../../system/deadline.ts';
@@ -35,12 +36,12 @@ const MINIMUMS: readonly (readonly [label: string, parameter: string])[] = [
   ['max_locks_per_xact setting', 'max_locks_per_transaction'],
 ];
 
-/** Runs pg_controldata. Returns a string with the reason if that fails. */
+/** Runs pg_controldata. */
 export async function readControlData(
   program: string,
   dataDir: string,
   deadline: Deadline,
-): Promise<ControlFile | string> {
+): Promise<Result<ControlFile>> {
   const result = await runProgram({
     program,
     args: [dataDir],
@@ -49,9 +50,10 @@ export async function readControlData(
     env: { LC_ALL: 'C' },
   });
   if (result.kind !== 'exited' || result.code !== 0) {
-    return `${program} could not read ${dataDir}: ${lastLines(result.stderr, 3)}`;
+    return failed(`${program} could not read ${dataDir}: ${lastLines(result.stderr, 3)}`);
   }
-  return controlDataFromText(result.stdout) ?? `could not parse the output of ${program} for ${dataDir}`;
+  const file = controlDataFromText(result.stdout);
+  return file === undefined ? failed(`could not parse the output of ${program} for ${dataDir}`) : succeeded(file);
 }
 
 /** The lines of pg_controldata's output, by label. */

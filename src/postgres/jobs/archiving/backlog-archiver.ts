@@ -45,7 +45,7 @@ export async function keepBacklog(context: JobContext, next: 'standby' | 'replac
 async function isLeftBehind(context: JobContext, next: 'standby' | 'replaced'): Promise<boolean> {
   const { options, directory, binaries, deadline } = context;
   const file = await directory.control(binaries.dir, 0, deadline);
-  if (typeof file === 'string' || ['in archive recovery', 'shut down in recovery'].includes(file.control.state))
+  if (file.kind === 'failed' || ['in archive recovery', 'shut down in recovery'].includes(file.value.control.state))
     return false;
   if (await exists(join(options.dataDir, 'backup_label'))) return false;
   const [mode, command] = await Promise.all(

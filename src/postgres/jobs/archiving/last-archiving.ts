@@ -39,7 +39,7 @@ export async function isOnlyArchiving(
   if (!hasOnlyArchiver(postmaster, wasPrimary)) return false;
   const { directory, binaries, deadline } = context;
   const file = await directory.control(binaries.dir, 0, deadlineIn(deadline.clock, CONTROL_MS));
-  return typeof file !== 'string' && file.control.state === 'shut down';
+  return file.kind === 'succeeded' && file.value.control.state === 'shut down';
 }
 
 /** A hint for `isOnlyArchiving` on a former primary, which is cheap enough to poll. */

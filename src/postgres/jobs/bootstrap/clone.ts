@@ -222,8 +222,8 @@ async function unusableCopy(
     return unusable(`it is from PostgreSQL ${major ?? 'of an unknown version'}, not ${binaries.majorVersion}`);
   if (systemId === undefined) return undefined;
   const file = await readControlData(tool(context, 'pg_controldata'), options.dataDir, deadline);
-  if (typeof file === 'string') return unusable(file);
-  const found = file.control.systemId;
+  if (file.kind === 'failed') return unusable(file.why);
+  const found = file.value.control.systemId;
   return found === systemId ? undefined : unusable(`its system identifier is ${found}, not ${systemId}`);
 }
 

@@ -10,6 +10,7 @@ import { programFailure } from '../../../system/run-program.ts';
 import { removeSignals } from '../../access/conf/signal-files.ts';
 import { exists, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
 import type { JobContext } from '../context/job-context.ts';
+import { requiredControl } from '../context/required-control.ts';
 import { withBootstrapServer } from './bootstrap-server.ts';
 import { makeServerDirectories } from '../../access/programs/server-directories.ts';
 import { leaveDataDirectoryToProgram, prepareFilledDirectory } from '../../access/data/prepare-directory.ts';
@@ -55,9 +56,8 @@ async function runMethod(context: JobContext, { name, words, extras, withParams 
 
 /** Recovers with the member's settings, on a server that no client can reach. */
 async function recover(context: JobContext, plan: RecoveryPlan, settings: ServerSettings): Promise<void> {
-  const { options, directory, binaries, deadline } = context;
-  const control = await directory.control(binaries.dir, 0, deadline);
-  if (typeof control === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: control }));
+  const { options, deadline } = context;
+  const control = await requiredControl(context);
   const written = await context.configuration.write({
     settings,
     role: { kind: 'primary' },

@@ -10,6 +10,7 @@ import { LSN_ZERO, type Lsn, lsnToText, maxLsn } from '../../../core/model/lsn.t
 import { type Divergence, judgeDivergence, type LeaderLine, localEndOf } from '../../../core/recovery/divergence.ts';
 import { serversOf } from '../../../core/topology/upstream.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
+import { requiredControl } from '../context/required-control.ts';
 import {
   archiveDir,
   newId,
@@ -52,11 +53,10 @@ interface Fork {
  * commits. The fork point comes from the leader's own history. A repeated job reuses its record.
  */
 export async function recordDivergence(context: JobContext, job: RecordDivergence): Promise<JobFacts> {
-  const { options, directory, binaries, deadline } = context;
+  const { options } = context;
   assertStopped(context);
   context.progress('recording the diverged WAL');
-  const file = await directory.control(binaries.dir, 0, deadline);
-  if (typeof file === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: file }));
+  const file = await requiredControl(context);
   const upstream = await upstreamHistory(context, job.from);
   if (upstream.systemId !== file.control.systemId)
     throw new JobFailure(

@@ -9,14 +9,13 @@ import { atMost } from '../../../system/deadline.ts';
 import { withConnection } from '../../access/sql/sql-connection.ts';
 import { replicationPlace } from '../../access/sql/sql-places.ts';
 import type { JobContext } from '../context/job-context.ts';
+import { requiredControl } from '../context/required-control.ts';
 
 const ANSWER_MS = 10_000;
 
 /** Throws if the source requires checksums that the local pages lack. A member that has checksums does not ask the source. */
 export async function assertChecksumsFit(context: JobContext, from: FollowTarget): Promise<void> {
-  const { directory, binaries, deadline } = context;
-  const file = await directory.control(binaries.dir, 0, deadline);
-  if (typeof file === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: file }));
+  const file = await requiredControl(context);
   if (!file.hasChecksums && (await requiresChecksums(context, from)))
     throw new JobFailure(POSTGRES_ERRORS.checksumsDiffer({ member: from.member }));
 }

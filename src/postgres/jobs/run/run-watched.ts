@@ -18,8 +18,8 @@ export async function runWatched(watch: WorkWatch, context: JobContext, job: Job
     const facts = await runJob({ ...context, deadline, progress }, job);
     if (facts.readable !== undefined) {
       const file = await context.directory.control(context.binaries.dir, Infinity, deadline);
-      if (typeof file !== 'string')
-        watch.expectReplay({ ...file, redoLsn: file.control.redoLsn, endLsn: facts.readable.lsn });
+      if (file.kind === 'succeeded')
+        watch.expectReplay({ ...file.value, redoLsn: file.value.control.redoLsn, endLsn: facts.readable.lsn });
     }
     watch.endJob(true);
     return facts;

@@ -2,20 +2,19 @@ import { reasonOf } from '../../../core/basics/thrown.ts';
 import { assertNotCancelled, assertStopped, type JobContext } from '../context/job-context.ts';
 import type { JobFacts } from '../../../core/model/job.ts';
 import { JobFailure } from '../../access/base/job-failure.ts';
-import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { readRange, type WalReader } from '../../access/wal/recovery-end.ts';
 import { waldumpOf } from '../../access/wal/waldump.ts';
-import type { ControlFile } from '../../access/formats/control-data.ts';
 import { type Lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
 import { lacksRecord } from '../../../core/election/wal-evidence.ts';
 import type { PostmasterId } from '../../../core/model/local-postgres.ts';
 import type { HeldWal } from '../../observe/status/standby-timeline.ts';
+import { requiredControl } from '../context/required-control.ts';
 
 /** Reads the WAL that crash recovery would replay. Fails if it cannot determine where that ends. */
 export async function checkWal(context: JobContext): Promise<JobFacts> {
   assertStopped(context);
-  const file = await controlFile(context);
+  const file = await requiredControl(context);
   const { checkpointTimeline, minRecoveryEndTimeline } = file.control;
   // Until the first checkpoint after a promotion, only the minimum recovery point names the new timeline.
   const range = { timeline: Math.max(checkpointTimeline, minRecoveryEndTimeline), from: file.control.redoLsn };
@@ -41,7 +40,7 @@ export async function assertBacklogReadable(
   };
   const from = await replayed();
   if (from >= until) return;
-  const end = await controlFile(context)
+  const end = await requiredControl(context)
     .then((file) => readRange(readerOf(context), file, { timeline, from, until }))
     .catch((error: unknown) => {
       assertNotCancelled(context);
@@ -51,12 +50,6 @@ export async function assertBacklogReadable(
   // Replay may have passed that record, and its segment may have been recycled.
   if (!lacksRecord(end, held) || (await replayed()) > end.lsn) return;
   throw new JobFailure(REPLICATION_ERRORS.backlogUnreadable({ end: lsnToText(end.lsn), received: lsnToText(until) }));
-}
-
-async function controlFile({ directory, binaries, deadline }: JobContext): Promise<ControlFile> {
-  const file = await directory.control(binaries.dir, 0, deadline);
-  if (typeof file === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: file }));
-  return file;
 }
 
 function readerOf(context: JobContext): WalReader {

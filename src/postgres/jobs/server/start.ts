@@ -7,6 +7,7 @@ import { removeIdlePlaceholders } from '../../access/wal/placeholders.ts';
 import { putStandbySignal, removeSignals } from '../../access/conf/signal-files.ts';
 import { unfinishedWork } from '../../access/data/unfinished-mark.ts';
 import { assertStopped, type JobContext } from '../context/job-context.ts';
+import { requiredControl } from '../context/required-control.ts';
 import { startServer } from './start-server.ts';
 import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { keepBacklog } from '../archiving/backlog-archiver.ts';
@@ -32,11 +33,10 @@ export async function startPrimary(context: JobContext, job: StartPrimary): Prom
 
 export async function startStandby(context: JobContext, job: StartStandby): Promise<JobFacts> {
   await assertStartable(context);
-  const { options, directory, binaries, deadline } = context;
+  const { options, deadline } = context;
   // First, so that from now on nobody can start this directory as a primary.
   await putStandbySignal(options);
-  const control = await directory.control(binaries.dir, 0, deadline);
-  if (typeof control === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: control }));
+  const control = await requiredControl(context);
   await keepBacklog(context, 'standby');
   await context.archive.foreign.beforeStart(control.control, deadline);
   await removeIdlePlaceholders(options.dataDir);

@@ -187,6 +187,7 @@ function endSilentClients(postmaster: PostmasterId, before: readonly PostmasterI
 async function shutdownFacts(context: JobContext): Promise<JobFacts> {
   const { directory, binaries, deadline } = context;
   const file = await directory.lastControl(binaries.dir, deadlineIn(deadline.clock, KILL_MS));
-  if (typeof file === 'string' || file.control.state !== 'shut down') return {};
-  return { shutdownLsn: file.control.checkpointLsn, timeline: file.control.checkpointTimeline };
+  if (file.kind === 'failed') return {};
+  const { state, checkpointLsn, checkpointTimeline } = file.value.control;
+  return state === 'shut down' ? { shutdownLsn: checkpointLsn, timeline: checkpointTimeline } : {};
 }

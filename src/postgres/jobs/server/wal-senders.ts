@@ -128,6 +128,6 @@ export class LateStandbys {
     if (sessions.length > 0 || this.#senders.logical.some(isAlive)) return true;
     const { directory, binaries, deadline } = this.#context;
     const file = await directory.control(binaries.dir, 0, atMost(deadline, ASK_MS));
-    return typeof file !== 'string' && file.control.state === 'shutting down';
+    return file.kind === 'succeeded' && file.value.control.state === 'shutting down';
   }
 }

@@ -6,6 +6,7 @@ import { literal } from '../../../core/model/sql-quote.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
 import type { Deadline } from '../../../system/deadline.ts';
 import { JobFailure } from '../../access/base/job-failure.ts';
+import { requiredControl } from '../context/required-control.ts';
 import { putSlotFile, type SlotState, snapshotPath } from './slot-files.ts';
 import { type SqlConnection, withConnection } from '../../access/sql/sql-connection.ts';
 import { localPlace } from '../../access/sql/sql-places.ts';
@@ -91,14 +92,13 @@ function noRoomFor({ name }: LogicalSlotCopy): Copy {
 }
 
 async function assertSource(context: JobContext, member: string, sql: SqlConnection): Promise<void> {
-  const { directory, binaries, deadline } = context;
+  const { deadline } = context;
   const [row] = await sql.query(
     'SELECT pg_is_in_recovery() AS standby, system_identifier::text AS id FROM pg_control_system()',
     deadline,
   );
   if (row?.['standby'] !== false) throw new JobFailure(POSTGRES_ERRORS.slotSourceNotPrimary({ member }));
-  const own = await directory.control(binaries.dir, 0, deadline);
-  if (typeof own === 'string') throw new JobFailure(POSTGRES_ERRORS.controlFileUnreadable({ detail: own }));
+  const own = await requiredControl(context);
   if (row['id'] !== own.control.systemId)
     throw new JobFailure(
       POSTGRES_ERRORS.foreignUpstream({ member, theirs: String(row['id']), ours: own.control.systemId }),

@@ -14,11 +14,11 @@ export async function tablespaceChanges(
 ): Promise<ReadonlyMap<string, TablespaceChange>> {
   const { dataDir, runAs } = options;
   const file = await readControlData(programIn(binDir, 'pg_controldata', options), dataDir, deadline);
-  if (typeof file === 'string' || file.control.state.startsWith('shut down')) return new Map();
+  if (file.kind === 'failed' || file.value.control.state.startsWith('shut down')) return new Map();
   const args = [
     `--path=${join(dataDir, 'pg_wal')}`,
-    `--timeline=${file.control.checkpointTimeline}`,
-    `--start=${lsnToText(file.control.redoLsn)}`,
+    `--timeline=${file.value.control.checkpointTimeline}`,
+    `--start=${lsnToText(file.value.control.redoLsn)}`,
     '--rmgr=Tablespace',
   ];
   // It always reports the end of the WAL as an error, so its exit code means nothing.
