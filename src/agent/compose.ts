@@ -382,7 +382,7 @@ async function listen(api: ApiServer, { restapi }: LocalConfig): Promise<void> {
 async function refuseWithoutWatchdog({ watchdog }: LocalConfig): Promise<void> {
   if (watchdog.mode !== 'required' || watchdog.driver === 'testing') return;
   const ioctl = await loadIoctl();
-  if (typeof ioctl === 'string') throw new Refusal(AGENT_ERRORS.watchdogUnavailable({ reason: ioctl }));
+  if (ioctl.kind === 'failed') throw new Refusal(AGENT_ERRORS.watchdogUnavailable({ reason: ioctl.why }));
 }
 
 /** Detects a rejected login on a running server at startup, before this member is needed as leader. */

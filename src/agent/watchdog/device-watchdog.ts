@@ -1,4 +1,5 @@
 import { accessSync, closeSync, constants, openSync, statSync, writeSync } from 'node:fs';
+import type { Result } from '../../core/basics/result.ts';
 import { codeOf } from '../../core/basics/thrown.ts';
 import type { WatchdogState } from '../../core/model/watchdog.ts';
 import type { Watchdog } from '../../ports/watchdog.ts';
@@ -20,8 +21,7 @@ interface Open extends WatchdogDevice {
 export interface DeviceWatchdogParts {
   /** The device in the current configuration. */
   readonly wanted: () => WatchdogDevice;
-  /** Resolves with the reason if ioctl is unavailable. */
-  readonly ioctl: () => Promise<WatchdogIoctl | string>;
+  readonly ioctl: () => Promise<Result<WatchdogIoctl>>;
   readonly note: (text: string) => void;
 }
 
@@ -54,9 +54,9 @@ export class DeviceWatchdog implements Watchdog {
   async arm(timeoutS: number): Promise<WatchdogState> {
     const wanted = this.#open ?? this.#parts.wanted();
     const ioctl = wanted.driver === 'testing' ? undefined : await this.#parts.ioctl();
-    if (typeof ioctl === 'string') return this.#refuse(ioctl);
+    if (ioctl?.kind === 'failed') return this.#refuse(ioctl.why);
     try {
-      this.#open = setTimeoutOn(this.#open?.fd ?? openDevice(wanted), wanted, timeoutS, ioctl);
+      this.#open = setTimeoutOn(this.#open?.fd ?? openDevice(wanted), wanted, timeoutS, ioctl?.value);
     } catch (error) {
       if (BUSY_CODES.has(reason(error))) {
         const why = `${wanted.device} is in use by another process (${reason(error)}); stop that process, and it is armed automatically`;

@@ -1,5 +1,6 @@
 // Calls the C library, because Node.js has no ioctl. It is needed only for a watchdog device.
 import type { LibraryHandle } from 'koffi';
+import { failed, type Result, succeeded } from '../../core/basics/result.ts';
 
 export interface WatchdogIoctl {
   /** The device can be closed without resetting the machine (the "magic close"). */
@@ -18,17 +19,16 @@ const ARCHITECTURES: readonly string[] = ['x64', 'ia32', 'arm64', 'arm', 'riscv6
 
 type Call = (fd: number, request: number, argument: Buffer) => number;
 
-/** Resolves with the reason if ioctl is unavailable. */
-export async function loadIoctl(): Promise<WatchdogIoctl | string> {
-  if (process.platform !== 'linux') return 'watchdog devices are supported on Linux only';
-  if (!ARCHITECTURES.includes(process.arch)) return `watchdog devices are not supported on ${process.arch}`;
+export async function loadIoctl(): Promise<Result<WatchdogIoctl>> {
+  if (process.platform !== 'linux') return failed('watchdog devices are supported on Linux only');
+  if (!ARCHITECTURES.includes(process.arch)) return failed(`watchdog devices are not supported on ${process.arch}`);
   try {
     const { default: koffi } = await import('koffi');
     const library: LibraryHandle = koffi.load(null);
-    return ioctlBy(library.func('int ioctl(int fd, unsigned long request, void *argument)') as Call);
+    return succeeded(ioctlBy(library.func('int ioctl(int fd, unsigned long request, void *argument)') as Call));
   } catch (error) {
     const why = error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error);
-    return `the optional package koffi, which is needed for watchdog devices, could not be loaded: ${why}`;
+    return failed(`the optional package koffi, which is needed for watchdog devices, could not be loaded: ${why}`);
   }
 }
 

@@ -7,10 +7,11 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { DeviceWatchdog, type WatchdogDevice } from '../../../src/agent/watchdog/device-watchdog.ts';
 import { loadIoctl, type WatchdogIoctl } from '../../../src/agent/watchdog/native-ioctl.ts';
+import { failed, type Result, succeeded } from '../../../src/core/basics/result.ts';
 
 let dir: string;
 let wanted: WatchdogDevice;
-let ioctl: WatchdogIoctl | string;
+let ioctl: Result<WatchdogIoctl>;
 let notes: string[];
 let watchdog: DeviceWatchdog;
 
@@ -18,7 +19,7 @@ beforeEach(async () => {
   dir = await mkdtemp(join(tmpdir(), 'kornak-watchdog-'));
   wanted = { device: join(dir, 'device'), driver: 'testing' };
   await writeFile(wanted.device, '');
-  ioctl = { canDisarm: () => true, setTimeout: (_fd, timeoutS) => timeoutS };
+  ioctl = succeeded({ canDisarm: () => true, setTimeout: (_fd, timeoutS) => timeoutS });
   notes = [];
   watchdog = new DeviceWatchdog({
     wanted: () => wanted,
@@ -57,28 +58,29 @@ test('a device that cannot be opened is unusable, with the reason', async () => 
 
 test('without ioctl a device is unusable, and the reason is logged once', async () => {
   wanted = { ...wanted, driver: 'default' };
-  ioctl = 'the optional package koffi cannot be used';
-  expect(await watchdog.arm(4)).toEqual({ kind: 'unusable', why: ioctl });
+  const why = 'the optional package koffi cannot be used';
+  ioctl = failed(why);
+  expect(await watchdog.arm(4)).toEqual({ kind: 'unusable', why });
   await watchdog.arm(4);
-  expect(notes).toEqual([`the watchdog cannot be used: ${ioctl}`]);
+  expect(notes).toEqual([`the watchdog cannot be used: ${why}`]);
 });
 
 test('a device that chooses a longer timeout is disarmed', async () => {
   wanted = { ...wanted, driver: 'default' };
-  ioctl = { canDisarm: () => true, setTimeout: () => 60 };
+  ioctl = succeeded({ canDisarm: () => true, setTimeout: () => 60 });
   expect(await watchdog.arm(4)).toMatchObject({ kind: 'unusable' });
   expect(await written()).toBe('V');
 });
 
 test('a device that chooses a shorter timeout is used', async () => {
   wanted = { ...wanted, driver: 'default' };
-  ioctl = { canDisarm: () => true, setTimeout: () => 3 };
+  ioctl = succeeded({ canDisarm: () => true, setTimeout: () => 3 });
   expect(await watchdog.arm(4)).toEqual({ kind: 'armed', timeoutS: 3, requestedS: 4 });
 });
 
 test('a device that cannot be disarmed gets a last keepalive and a warning', async () => {
   wanted = { ...wanted, driver: 'default' };
-  ioctl = { canDisarm: () => false, setTimeout: (_fd, timeoutS) => timeoutS };
+  ioctl = succeeded({ canDisarm: () => false, setTimeout: (_fd, timeoutS) => timeoutS });
   await watchdog.arm(4);
   watchdog.disarm();
   expect(await written()).toBe('11');
@@ -99,7 +101,7 @@ test('the open device stays armed when another is configured, which is used next
 
 test('ioctl works through koffi, and rejects a regular file', async () => {
   const native = await loadIoctl();
-  if (typeof native === 'string') throw new Error(native);
+  if (native.kind === 'failed') throw new Error(native.why);
   wanted = { ...wanted, driver: 'default' };
   ioctl = native;
   expect(await watchdog.arm(4)).toMatchObject({ kind: 'unusable' });
