@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import { failed, succeeded } from '../core/basics/result.ts';
 import { reasonOf } from '../core/basics/thrown.ts';
 import { DEMO_ERRORS } from '../errors/demo.ts';
 import type { Problem } from '../errors/problem.ts';
@@ -41,8 +42,9 @@ const MEMBERS_MAX = 5;
 
 export function readOptions(argv: readonly string[]): ReadOptions {
   const parsed = parse(argv);
-  if (typeof parsed === 'string') return { kind: 'invalid', problem: DEMO_ERRORS.invalidArguments({ detail: parsed }) };
-  const { dir, keep = false, script, members = '3', help = false } = parsed;
+  if (parsed.kind === 'failed')
+    return { kind: 'invalid', problem: DEMO_ERRORS.invalidArguments({ detail: parsed.why }) };
+  const { dir, keep = false, script, members = '3', help = false } = parsed.value;
   if (help) return { kind: 'help' };
   const memberCount = /^\d$/.test(members) ? Number(members) : 0;
   if (memberCount < 1 || memberCount > MEMBERS_MAX) {
@@ -55,10 +57,9 @@ export function readOptions(argv: readonly string[]): ReadOptions {
   return { kind: 'run', options: { dir, keep, script: words.actions, memberCount } };
 }
 
-/** Returns the values, or the parser's error message. */
 function parse(argv: readonly string[]) {
   try {
-    return parseArgs({
+    const { values } = parseArgs({
       args: [...argv],
       options: {
         dir: { type: 'string' },
@@ -69,8 +70,9 @@ function parse(argv: readonly string[]) {
         // Used by the launcher to confirm package installation. Ignored here.
         yes: { type: 'boolean' },
       },
-    }).values;
+    });
+    return succeeded(values);
   } catch (error) {
-    return reasonOf(error);
+    return failed(reasonOf(error));
   }
 }

@@ -104,9 +104,9 @@ function replicaMethod(name: string, report: Report): ReplicaMethod | undefined 
 }
 
 function wordsOf(value: unknown, path: Path, report: Report): readonly string[] | undefined {
-  const words = typeof value === 'string' ? commandWords(value) : [];
-  if (typeof words !== 'string' && words.length > 0) return words;
-  refuse(report, 'invalidValue', { path, reason: typeof words === 'string' ? words : 'must be a command' });
+  const words = typeof value === 'string' ? commandWords(value) : undefined;
+  if (words?.kind === 'succeeded' && words.value.length > 0) return words.value;
+  refuse(report, 'invalidValue', { path, reason: words?.kind === 'failed' ? words.why : 'must be a command' });
   return undefined;
 }
 

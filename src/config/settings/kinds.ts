@@ -74,8 +74,8 @@ export const absolutePath = kind({ types: ['text'] }, (value) => resolve(parseTe
 /** A program and its arguments, split like shell words. It runs without a shell. */
 export const command = kind({ types: ['text'] }, (value) => {
   const words = commandWords(parseAnyText(value));
-  if (typeof words === 'string') throw new InvalidValue(words);
-  return words.length === 0 ? undefined : words;
+  if (words.kind === 'failed') throw new InvalidValue(words.why);
+  return words.value.length === 0 ? undefined : words.value;
 });
 
 export const flag = kind({ types: ['boolean'] }, (value) => {

@@ -1,3 +1,5 @@
+import { failed, type Result, succeeded } from '../../core/basics/result.ts';
+
 const WORD_PART = /\s+|'([^']*)'|"((?:[^"\\]|\\[\s\S])*)"|\\([\s\S])|([^\s'"\\]+)/gy;
 
 /**
@@ -25,8 +27,10 @@ export function shellWords(text: string): readonly string[] | undefined {
 
 const COMMAND_LENGTH_MAX = 16_384;
 
-/** The words of a configured command, or the reason why it is invalid. */
-export function commandWords(text: string): readonly string[] | string {
-  if (text.length > COMMAND_LENGTH_MAX) return `is longer than ${COMMAND_LENGTH_MAX} characters; put it in a script`;
-  return shellWords(text) ?? 'has a quote that is not closed';
+/** The words of a configured command. */
+export function commandWords(text: string): Result<readonly string[]> {
+  if (text.length > COMMAND_LENGTH_MAX)
+    return failed(`is longer than ${COMMAND_LENGTH_MAX} characters; put it in a script`);
+  const words = shellWords(text);
+  return words === undefined ? failed('has a quote that is not closed') : succeeded(words);
 }

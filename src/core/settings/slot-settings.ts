@@ -1,3 +1,4 @@
+import { failed, type Result, succeeded } from '../basics/result.ts';
 import { isSlotName } from '../basics/slot-name.ts';
 import { isRecord } from '../basics/json-record.ts';
 import type { Settings, ValuesOf } from './declaration.ts';
@@ -113,28 +114,29 @@ function permanentSlot(reader: SettingReader, name: string, value: unknown): Per
   const read = isSlotName(name)
     ? isRecord(map)
       ? slotFrom(map)
-      : 'must be a map with type, database and plugin, or empty'
-    : 'is not a valid slot name: use 1 to 63 of a-z, 0-9 and _';
-  if (typeof read !== 'string') return read;
-  note(reader, name, `${read}; this slot is ignored`);
+      : failed('must be a map with type, database and plugin, or empty')
+    : failed('is not a valid slot name: use 1 to 63 of a-z, 0-9 and _');
+  if (read.kind === 'succeeded') return read.value;
+  note(reader, name, `${read.why}; this slot is ignored`);
   return undefined;
 }
 
-/** Returns the slot, or the reason why it is invalid. */
-function slotFrom(map: SettingMap): PermanentSlot | string {
+function slotFrom(map: SettingMap): Result<PermanentSlot> {
   const [type, database, plugin] = ['type', 'database', 'plugin'].map((key) => textAt(map, key));
   const isDefined = database !== undefined && plugin !== undefined;
   const kind = type ?? (isDefined ? 'logical' : 'physical');
   if (kind === 'logical')
-    return isDefined ? { kind, database, plugin } : 'is logical, so it needs a database and a plugin';
-  return kind === 'physical' ? physicalFrom(map) : 'must have the type physical or logical';
+    return isDefined
+      ? succeeded({ kind, database, plugin })
+      : failed('is logical, so it needs a database and a plugin');
+  return kind === 'physical' ? physicalFrom(map) : failed('must have the type physical or logical');
 }
 
-function physicalFrom(map: SettingMap): PermanentSlot | string {
+function physicalFrom(map: SettingMap): Result<PermanentSlot> {
   const clusterType = textAt(map, 'cluster_type');
   return clusterType === undefined || clusterType === 'primary' || clusterType === 'standby'
-    ? { kind: 'physical', clusterType }
-    : 'must have the cluster_type primary or standby, or none';
+    ? succeeded({ kind: 'physical', clusterType })
+    : failed('must have the cluster_type primary or standby, or none');
 }
 
 function textAt(map: SettingMap, key: string): string | undefined {
