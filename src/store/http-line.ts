@@ -1,6 +1,7 @@
 // The HTTP connections to one endpoint: keep-alive calls with a deadline, streams, and the time of the last response.
 import http, { type Agent, type IncomingMessage } from 'node:http';
 import https from 'node:https';
+import { failed, type Result, succeeded } from '../core/basics/result.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { TlsFiles } from './etcd-options.ts';
 import {
@@ -94,37 +95,37 @@ export class HttpLine {
   /** For a streaming response. The caller handles timeouts. */
   stream(outgoing: Outgoing, handlers: ResponseHandlers): Request {
     const agent = this.#currentAgent();
-    if (typeof agent === 'string') {
-      const cancel = this.#clock.after(0, () => handlers.onFailure(agent));
+    if (agent.kind === 'failed') {
+      const cancel = this.#clock.after(0, () => handlers.onFailure(agent.why));
       return { sentAtMs: undefined, abort: cancel };
     }
-    return sendRequest({ url: this.#url, agent, clock: this.#clock }, outgoing, handlers);
+    return sendRequest({ url: this.#url, agent: agent.value, clock: this.#clock }, outgoing, handlers);
   }
 
   close(): void {
     for (const agent of this.#agents) agent.destroy();
   }
 
-  /** Returns the reason as a string if no agent can be created. */
-  #currentAgent(): Agent | string {
-    if (this.#agent !== undefined) return this.#agent.agent;
+  #currentAgent(): Result<Agent> {
+    if (this.#agent !== undefined) return succeeded(this.#agent.agent);
     const made = this.#newAgent({
       keepAlive: true,
       keepAliveMsecs: TCP_KEEPALIVE_MS,
       maxFreeSockets: IDLE_CONNECTIONS_MAX,
     });
-    if (typeof made === 'string') return made;
-    this.#agents.add(made.agent);
-    this.#agent = made;
-    return made.agent;
+    if (made.kind === 'failed') return made;
+    this.#agents.add(made.value.agent);
+    this.#agent = made.value;
+    return succeeded(made.value.agent);
   }
 
-  #newAgent(settings: http.AgentOptions): StampedAgent | string {
-    if (this.#url.protocol === 'http:') return { agent: new http.Agent(settings), stamp: tlsStamp(this.#tls) };
+  #newAgent(settings: http.AgentOptions): Result<StampedAgent> {
+    if (this.#url.protocol === 'http:')
+      return succeeded({ agent: new http.Agent(settings), stamp: tlsStamp(this.#tls) });
     const tls = readTls(this.#tls);
-    if (tls.kind === 'unusable') return tls.why;
+    if (tls.kind === 'unusable') return failed(tls.why);
     const agent = new https.Agent({ ...settings, ...verification(this.#tls?.check), secureContext: tls.context });
-    return { agent, stamp: tls.stamp };
+    return succeeded({ agent, stamp: tls.stamp });
   }
 
   /** Called when a request has failed or is overdue. */

@@ -1,3 +1,4 @@
+import { failed, succeeded } from '../../core/basics/result.ts';
 import type { DivergenceRecord } from '../../core/model/divergence-record.ts';
 import { API_ERRORS } from '../../errors/api.ts';
 import { KornakError } from '../../errors/kornak-error.ts';
@@ -36,10 +37,10 @@ export const postReinitializeCheck: Handler<'POST /kornak/reinitialize-check'> =
 
 export const getDivergence: Handler<`GET /kornak/divergence${'' | '/:id'}`> = async ({ path }, { runtimeApi }) => {
   const id = idIn(path);
-  const records = await runtimeApi.divergences().catch((error: unknown) => String(error));
-  if (typeof records === 'string') return errorText(503, API_ERRORS.divergencesUnreadable({ detail: records }));
-  if (id === undefined) return json(200, { divergences: records.map((each) => forAnyone(lineOf(each))) });
-  const record = records.find((each) => each.id === id);
+  const records = await runtimeApi.divergences().then(succeeded, (error: unknown) => failed(String(error)));
+  if (records.kind === 'failed') return errorText(503, API_ERRORS.divergencesUnreadable({ detail: records.why }));
+  if (id === undefined) return json(200, { divergences: records.value.map((each) => forAnyone(lineOf(each))) });
+  const record = records.value.find((each) => each.id === id);
   return record === undefined ? errorText(404, API_ERRORS.noSuchDivergence({ id })) : json(200, forAnyone(record));
 };
 

@@ -1,4 +1,5 @@
 // Finds out what a rebuild would have to do. It reads only catalogs, and runs only on a member whose collation library has changed.
+import { failed, succeeded } from '../../../core/basics/result.ts';
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Provider } from '../../../core/model/collations.ts';
 import type { PostgresOptions } from '../../access/base/options.ts';
@@ -81,15 +82,18 @@ export class Survey {
     const startedMs = options.clock.bootMs();
     this.#running = new AbortController();
     const { signal } = this.#running;
-    const found = await surveyObjects({ options, signal, limitMs: DATABASE_MS }, major, providers).catch(reasonOf);
+    const found = await surveyObjects({ options, signal, limitMs: DATABASE_MS }, major, providers).then(
+      succeeded,
+      (error: unknown) => failed(reasonOf(error)),
+    );
     if (signal.aborted) return;
-    const hasFailed = typeof found === 'string';
+    const hasFailed = found.kind === 'failed';
     if (hasFailed && !this.#hasFailed)
-      options.note?.(`could not list the indexes that depend on the collation library: ${found}`, 'WARNING');
+      options.note?.(`could not list the indexes that depend on the collation library: ${found.why}`, 'WARNING');
     const nowMs = options.clock.bootMs();
     this.#hasFailed = hasFailed;
     // A routine survey that fails, as in a conflict with recovery, must not withdraw a replica.
-    if (!hasFailed || !this.#isCurrent) this.#result = hasFailed ? { isAffected: true } : found;
+    if (!hasFailed || !this.#isCurrent) this.#result = hasFailed ? { isAffected: true } : found.value;
     this.#isCurrent = true;
     this.#running = undefined;
     this.#dueMs = nowMs + Math.max(EVERY_MS, hasFailed ? 0 : PAUSE_FACTOR * (nowMs - startedMs));
