@@ -1,5 +1,6 @@
 // Calls the routes of a feature on a member, and follows its tasks.
 import type { ApiReply } from '../api/client.ts';
+import { failed, type Result, succeeded } from '../core/basics/result.ts';
 import { parseJson } from '../core/layout/compact-json.ts';
 import { recordFromJson, textField } from '../core/layout/fields.ts';
 import { oneLine } from '../core/basics/one-line.ts';
@@ -61,9 +62,9 @@ function refusalOf(name: string, reply: ApiReply & { readonly kind: 'answered' }
   return new Refusal({ code: code as ErrorCode, message, hint });
 }
 
-export interface StartedTask<Result> {
+export interface StartedTask<Value> {
   readonly member: Member;
-  readonly endpoint: TaskEndpoint<Result>;
+  readonly endpoint: TaskEndpoint<Value>;
   readonly started: TaskRecord;
   /** Called with the latest state after each poll. */
   readonly onTask?: (task: TaskRecord) => void;
@@ -72,11 +73,11 @@ export interface StartedTask<Result> {
 }
 
 /** Reports the task's progress until it ends, and returns its result. Throws Refusal unless it succeeded. */
-export async function awaitTask<Result>(
+export async function awaitTask<Value>(
   client: Pick<Client, 'callApi'>,
-  { member, endpoint, started, onTask, onSilence }: StartedTask<Result>,
+  { member, endpoint, started, onTask, onSilence }: StartedTask<Value>,
   observer: Observer,
-): Promise<Result> {
+): Promise<Value> {
   let task = started;
   let heardAtMs = observer.now().getTime();
   try {
@@ -89,11 +90,11 @@ export async function awaitTask<Result>(
       await observer.sleep(pauseMs);
       const now = await readTask(client, member, taskCall(endpoint, task.id));
       const nowMs = observer.now().getTime();
-      if (typeof now !== 'string') {
-        task = now;
+      if (now.kind === 'succeeded') {
+        task = now.value;
         heardAtMs = nowMs;
       } else if (nowMs - heardAtMs > SILENCE_MS)
-        throw new Refusal(HOST_ERRORS.taskLost({ name: member.name, id: task.id, detail: now }));
+        throw new Refusal(HOST_ERRORS.taskLost({ name: member.name, id: task.id, detail: now.why }));
       else await onSilence?.();
       onTask?.(task);
     }
@@ -105,7 +106,7 @@ export async function awaitTask<Result>(
 }
 
 /** The checked result of a task that has succeeded. */
-export function resultOf<Result>({ result }: TaskEndpoint<Result>, task: TaskRecord, member: Member): Result {
+export function resultOf<Value>({ result }: TaskEndpoint<Value>, task: TaskRecord, member: Member): Value {
   return checked(result, task.result, member, `result for task ${task.id} (${task.state})`);
 }
 
@@ -114,17 +115,17 @@ export function taskCall({ feature, response }: TaskEndpoint, id: string): Featu
   return { feature, method: 'GET', path: '/tasks/:id', params: { id }, response };
 }
 
-/** Returns the reason if the member does not answer. */
+/** Fails if the member does not answer. Throws if it does not know the task. */
 async function readTask(
   client: Pick<Client, 'callApi'>,
   member: Member,
   call: FeatureCall<TaskRecord>,
-): Promise<TaskRecord | string> {
+): Promise<Result<TaskRecord>> {
   try {
-    return await callFeature(client, member, call);
+    return succeeded(await callFeature(client, member, call));
   } catch (error) {
     if (!(error instanceof Refusal) || error.problem.code === HOST_ERRORS.noTask.code) throw error;
-    return error.message;
+    return failed(error.message);
   }
 }
 

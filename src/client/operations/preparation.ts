@@ -1,5 +1,6 @@
 // Prepares a planned stop while the primary still serves: its successor warms its cache, and it writes its dirty pages.
 // That only shortens the clients' wait, so a step that fails or runs out of time ends with a warning.
+import { failed, type Result, succeeded } from '../../core/basics/result.ts';
 import { leaderMember } from '../../core/layout/decode-cluster.ts';
 import type { ClusterView, Member } from '../../core/model/cluster.ts';
 import { isDamaged } from '../../core/model/fitness.ts';
@@ -187,8 +188,9 @@ class PreparationRun {
     const doing = `${WORDS[step].doing} ${member.name}`;
     observer.progress(doing);
     let answer = await this.#ask('start', step, member);
-    while (typeof answer !== 'string' && answer.state === 'running') {
-      observer.progress(answer.progress === undefined ? doing : `${doing}: ${answer.progress}`, answer.fraction);
+    while (answer.kind === 'succeeded' && answer.value.state === 'running') {
+      const { progress, fraction } = answer.value;
+      observer.progress(progress === undefined ? doing : `${doing}: ${progress}`, fraction);
       const tookMs = observer.now().getTime() - startMs;
       if (tookMs >= LONG_WAIT_MS) this.#options.onLongWait?.();
       if (tookMs >= limitMs) return `it was not ready within ${durationText(limitMs)}`;
@@ -197,24 +199,24 @@ class PreparationRun {
       await this.#readView();
       if (!this.#isUseful()) return undefined;
     }
-    if (typeof answer === 'string') return answer;
-    return answer.state === 'done' ? answer.shortfall : 'its preparation was interrupted';
+    if (answer.kind === 'failed') return answer.why;
+    return answer.value.state === 'done' ? answer.value.shortfall : 'its preparation was interrupted';
   }
 
   /** One lost answer does not end a step that is running. */
-  async #poll(step: PreparationStep, member: Member): Promise<Preparation | string> {
+  async #poll(step: PreparationStep, member: Member): Promise<Result<Preparation>> {
     for (let tries = 1; ; tries += 1) {
       const answer = await this.#ask('follow', step, member);
-      if (typeof answer !== 'string' || tries === FAILURES_MAX) return answer;
+      if (answer.kind === 'succeeded' || tries === FAILURES_MAX) return answer;
       await this.#options.observer.sleep(RETRY_MS);
     }
   }
 
-  /** Returns the reason if the member does not answer. */
-  #ask(route: keyof typeof PREPARATION_API, step: PreparationStep, member: Member): Promise<Preparation | string> {
+  /** Fails if the member does not answer. */
+  #ask(route: keyof typeof PREPARATION_API, step: PreparationStep, member: Member): Promise<Result<Preparation>> {
     const call = { ...PREPARATION_API[route], params: { step }, budgetMs: CALL_MS };
-    return callFeature(this.#client, member, call).catch((error: unknown) => {
-      if (error instanceof Refusal) return error.problem.message;
+    return callFeature(this.#client, member, call).then(succeeded, (error: unknown) => {
+      if (error instanceof Refusal) return failed(error.problem.message);
       throw error;
     });
   }
