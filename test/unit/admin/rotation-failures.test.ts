@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
+import { succeeded } from '../../../src/core/basics/result.ts';
 import { stepFor } from '../../../src/ctl/commands/operations/steps.ts';
 import { ADMIN_ERRORS } from '../../../src/errors/features/admin.ts';
 import { HOST_ERRORS } from '../../../src/errors/features/host.ts';
@@ -153,7 +154,8 @@ test('resuming an abort that stopped halfway continues the abort', async () => {
   await expect(cluster.run({}, losing('request', 'pg1 commit'))).rejects.toMatchObject(INCOMPLETE);
   await expect(cluster.run({ abort: true }, losing('request', 'pg2 forget'))).rejects.toThrow('pg2');
   const steps = (await cluster.operations.list()).map((record) => stepFor('resume', record, []));
-  for (const flag of ['--abort', '--resume']) expect(steps).toContainEqual({ words: ['secrets', 'rotate', flag] });
+  for (const flag of ['--abort', '--resume'])
+    expect(steps).toContainEqual(succeeded({ words: ['secrets', 'rotate', flag] }));
   await cluster.run({ abort: true });
   await expectPasswords('old');
 });

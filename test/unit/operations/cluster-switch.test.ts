@@ -130,7 +130,7 @@ async function killedAfter(count: number) {
 /** The flag with which each of the cluster's records would be resumed. */
 async function resumeFlags({ cluster: { client, name } }: Site) {
   const steps = (await client.dcs.operations(name).list()).map((record) => stepFor('resume', record, []));
-  return steps.flatMap((step) => (typeof step === 'string' ? [] : step.words.slice(1))).toSorted();
+  return steps.flatMap((step) => (step.kind === 'failed' ? [] : step.value.words.slice(1))).toSorted();
 }
 
 function failure(code: string) {

@@ -66,7 +66,7 @@ async function run(
 function latestWithStep(request: StepRequest, records: readonly OperationRecord[]): OperationRecord {
   const { step } = request;
   const outermost = records.filter(({ parent }) => parent === undefined);
-  const able = outermost.filter((it) => typeof stepFor(step, it, records) !== 'string');
+  const able = outermost.filter((it) => stepFor(step, it, records).kind === 'succeeded');
   const record = able.find(isUnfinished) ?? able[0];
   if (record === undefined) throw new Refusal(OPERATION_ERRORS.notFound({ id: `to ${step}` }));
   // The operator may mean that one.
@@ -89,10 +89,11 @@ function wordsFor(
   const { step, extra } = request;
   const { kind, id } = record;
   const found = stepFor(step, record, records);
-  if (typeof found === 'string') throw refusal(request, record, found);
-  if (found.needs !== undefined && extra.length === 0)
-    throw new Refusal(OPERATION_ERRORS.needsArguments({ step, name: `${kind} ${id}`, id, needs: found.needs }));
-  return [...found.words, ...extra];
+  if (found.kind === 'failed') throw refusal(request, record, found.why);
+  const { needs, words } = found.value;
+  if (needs !== undefined && extra.length === 0)
+    throw new Refusal(OPERATION_ERRORS.needsArguments({ step, name: `${kind} ${id}`, id, needs }));
+  return [...words, ...extra];
 }
 
 function refusal({ step }: StepRequest, { kind, id }: OperationRecord, reason: string): Refusal {

@@ -1,4 +1,5 @@
 // Which command resumes or undoes an operation. Those commands take no id, so this also checks that they would act on the given one.
+import { failed, type Result, succeeded } from '../../../core/basics/result.ts';
 import { isUnfinished, type OperationRecord } from '../../../core/operations/record.ts';
 import { CLUSTER_SWITCH_ERRORS } from '../../../errors/cluster-switch.ts';
 
@@ -88,13 +89,13 @@ export function hasSteps({ kind }: OperationRecord): boolean {
   return Object.hasOwn(STEPS, kind);
 }
 
-/** Returns the reason if there is no such step. */
-export function stepFor(name: StepName, record: OperationRecord, records: readonly OperationRecord[]): Step | string {
-  if (!hasSteps(record)) return 'this kind of operation has no such step';
+/** Fails if the operation has no such step, or a later operation has superseded it. */
+export function stepFor(name: StepName, record: OperationRecord, records: readonly OperationRecord[]): Result<Step> {
+  if (!hasSteps(record)) return failed('this kind of operation has no such step');
   const step = STEPS[record.kind]?.(record, records)[name];
-  if (!step) return `it has no such step in the state "${record.state}"`;
+  if (!step) return failed(`it has no such step in the state "${record.state}"`);
   const later = records.find((other) => supersedes(other, record));
-  return later === undefined ? step : `${later.kind} ${later.id} came after it`;
+  return later === undefined ? succeeded(step) : failed(`${later.kind} ${later.id} came after it`);
 }
 
 /** Operations of one family act on the same thing. */

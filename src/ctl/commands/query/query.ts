@@ -1,4 +1,5 @@
 import { type Client, DatabaseError } from 'pg';
+import { failed, type Result, succeeded } from '../../../core/basics/result.ts';
 import { type MemberRole, oneMember } from '../../chosen-members.ts';
 import { localSeconds } from '../../output/local-time.ts';
 import { cell, printedRows, type Rows, type Cell } from '../../output/print-rows.ts';
@@ -26,7 +27,7 @@ export async function query(options: QueryOptions, session: Session): Promise<nu
   let exitCode = 0;
   const show = async (): Promise<readonly string[]> => {
     const result = await resultOf(sql, password, options, session);
-    exitCode = typeof result === 'string' ? refusedExit(session) : 0;
+    exitCode = result.kind === 'failed' ? refusedExit(session) : 0;
     return [printed(result, options, localSeconds(terminal.now()))];
   };
   await watched(watchIntervalMs(options), terminal, show, false);
@@ -40,28 +41,29 @@ async function statementOf({ command, file }: QueryOptions, { terminal }: Sessio
   return command;
 }
 
-/** Returns the rows or an error text. */
+/** The reason for a failure is printed in place of the rows. */
 async function resultOf(
   sql: string,
   password: string | undefined,
   options: QueryOptions,
   session: Session,
-): Promise<Rows | string> {
+): Promise<Result<Rows>> {
   const member = await oneMember(options, session, readOrWarn);
-  if (member === undefined) return unavailable(options);
+  if (member === undefined) return failed(unavailable(options));
   const { host, port, data } = member;
   const database = options.dbname ?? /\/\/[^/]*\/([^?]+)/.exec(data.connUrl ?? '')?.[1];
   const client = await connected(member.name, { host, port, database, user: options.username, password });
   if ('hint' in client) {
     session.terminal.talk(formatProblem(client));
-    return `ERROR, ${client.message}`;
+    return failed(`ERROR, ${client.message}`);
   }
   try {
-    return (await isOfRole(client, options)) ? await rowsOf(client, sql) : unavailable(options);
+    return (await isOfRole(client, options)) ? succeeded(await rowsOf(client, sql)) : failed(unavailable(options));
   } catch (error) {
-    if (!(error instanceof DatabaseError)) return `ERROR, the result of the statement is unknown: ${String(error)}`;
+    if (!(error instanceof DatabaseError))
+      return failed(`ERROR, the result of the statement is unknown: ${String(error)}`);
     session.terminal.talk(error.message);
-    return `ERROR, SQLSTATE: ${error.code}`;
+    return failed(`ERROR, SQLSTATE: ${error.code}`);
   } finally {
     await client.end();
   }
@@ -88,10 +90,13 @@ async function rowsOf(client: Client, text: string): Promise<Rows> {
   };
 }
 
-function printed(result: Rows | string, { format, delimiter }: QueryOptions, at: string): string {
-  if (typeof result !== 'string') return printedRows(format, result, delimiter);
-  if (format === 'tsv') return at + delimiter + result;
-  return printedRows(format, { columns: [{ title: 'time' }, { title: 'error' }], rows: [[cell(at), cell(result)]] });
+function printed(result: Result<Rows>, { format, delimiter }: QueryOptions, at: string): string {
+  if (result.kind === 'succeeded') return printedRows(format, result.value, delimiter);
+  if (format === 'tsv') return at + delimiter + result.why;
+  return printedRows(format, {
+    columns: [{ title: 'time' }, { title: 'error' }],
+    rows: [[cell(at), cell(result.why)]],
+  });
 }
 
 export type Value = string | number | bigint | boolean | null;
