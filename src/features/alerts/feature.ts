@@ -118,9 +118,9 @@ async function test(channel: string | undefined, alerting: Alerting): Promise<Re
 async function silence(body: ValidSilence, alerting: Alerting): Promise<Reply<SilenceStatus>> {
   await alerting.catchUp(FRESH_MS);
   const created = requestedSilence(body, alerting.ledger, newId().slice(0, 8), alerting.wallMs);
-  if (typeof created === 'string') return refused(400, ALERTS_ERRORS.invalidSilence({ detail: created }));
-  await alerting.commit({ ...alerting.ledger, silences: [...alerting.ledger.silences, created] });
-  return { status: 201, body: silenceStatus(created) };
+  if (created.kind === 'failed') return refused(400, ALERTS_ERRORS.invalidSilence({ detail: created.why }));
+  await alerting.commit({ ...alerting.ledger, silences: [...alerting.ledger.silences, created.value] });
+  return { status: 201, body: silenceStatus(created.value) };
 }
 
 async function endSilence(

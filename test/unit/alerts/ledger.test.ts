@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { failed } from '../../../src/core/basics/result.ts';
 import { DELIVERY_MS, type Ledger, LEDGER, mergeLedgers, pruned } from '../../../src/features/alerts/ledger/ledger.ts';
 import { queueOf, withQueued, withSent } from '../../../src/features/alerts/ledger/queue.ts';
 import { FORGOTTEN_MS, withoutMember, withView } from '../../../src/features/alerts/ledger/roster.ts';
@@ -169,8 +170,8 @@ describe('silences', () => {
   ])('rejects %j', (body, reason) => {
     const { data, error } = SILENCE_REQUEST.safeParse(body);
     expect(
-      data === undefined ? error.message : requestedSilence(data, withView(ledger(), healthyView()), 'id', 0),
-    ).toContain(reason);
+      data === undefined ? failed(error.message) : requestedSilence(data, withView(ledger(), healthyView()), 'id', 0),
+    ).toEqual(failed(expect.stringContaining(reason)));
   });
 });
 

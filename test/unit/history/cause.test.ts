@@ -1,5 +1,6 @@
 // What the alert says about refused logins, errors and waiting requests.
 import { expect, test } from 'vitest';
+import { failed, succeeded } from '../../../src/core/basics/result.ts';
 import type { LoadFinding, Rates, Series } from '../../../src/features/history/model.ts';
 import { errorsIn } from '../../../src/features/history/record/errors.ts';
 import { PoolRefusals, poolRefusalsIn } from '../../../src/features/history/record/pool-refusals.ts';
@@ -10,7 +11,7 @@ const NOTHING: Signs = { errors: {}, refusals: {}, messages: {}, isWaiting: fals
 
 function history(waits: Series, ...kinds: readonly LoadFinding['kind'][]): History {
   const findings = kinds.map((kind) => ({ kind, summary: `[${kind}]`, hint: `(${kind})`, query: null }));
-  return { waits, findings, rates: { idle_in_transaction: 0 } as Rates };
+  return succeeded({ waits, findings, rates: { idle_in_transaction: 0 } as Rates });
 }
 
 function causeInLog(message: string, count = 10, prefix = 'shop@orders 10.0.0.5 '): string {
@@ -79,7 +80,7 @@ test.each<[string, History, RegExp]>([
   ['the CPU that they wait for', history({ CPU: 9 }, 'cpu'), /^\[cpu]$/],
   ['nothing if they do not wait for the CPU', history({ Other: 9 }, 'cpu', 'lag', 'errors'), /^The cause is unknown/],
   ['nothing if the causes are too small', history({ CPU: 9 }, 'unexplained', 'new'), /^The cause is unknown/],
-  ['nothing without a history', 'it failed', /^The cause is unknown, because it failed/],
+  ['nothing without a history', failed('it failed'), /^The cause is unknown, because it failed/],
 ])('waiting requests are explained by %s', (_, found, cause) => {
   expect(explanationFor({ ...NOTHING, isWaiting: true }, found).cause).toMatch(cause);
 });
@@ -99,6 +100,6 @@ test('a client cannot supply text or an address with its user name', () => {
 });
 
 test('a frequent routine error does not hide a second one', () => {
-  const { cause } = explanationFor({ ...NOTHING, errors: { constraint: 20, other: 10 } }, 'it failed');
+  const { cause } = explanationFor({ ...NOTHING, errors: { constraint: 20, other: 10 } }, failed('it failed'));
   expect(cause).toMatch(/^They fail because .* Others fail with an error/);
 });

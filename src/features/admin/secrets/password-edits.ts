@@ -6,6 +6,7 @@ import { locationToText, type Path } from '../../../config/finding.ts';
 import { LOCAL_CATALOG } from '../../../config/settings/catalog.ts';
 import { valueAt } from '../../../config/sources/config-document.ts';
 import { readYaml } from '../../../config/yaml/yaml-file.ts';
+import { failed, type Result, succeeded } from '../../../core/basics/result.ts';
 import { mergePatch } from '../../../core/settings/merge-patch.ts';
 import type { SettingMap } from '../../../core/settings/read-settings.ts';
 import { ADMIN_ERRORS } from '../../../errors/features/admin.ts';
@@ -23,36 +24,40 @@ export async function passwordEdits(files: ValidFiles, passwords: Passwords): Pr
     const password = passwords[role];
     if (password === undefined || files.config.postgresql[role]?.password?.reveal() === password) continue;
     const edit = await editFor(files, { role, password, passwords }, edits);
-    const reason = typeof edit === 'string' ? edit : await whyNotReplaceable(edit.file);
+    const reason = edit.kind === 'failed' ? edit.why : await whyNotReplaceable(edit.value.file);
     if (reason !== undefined)
       throw new Refusal(ADMIN_ERRORS.passwordNotStorable({ name: files.config.name, role, reason }));
-    if (typeof edit !== 'string') edits.set(edit.file, edit.text);
+    if (edit.kind === 'succeeded') edits.set(edit.value.file, edit.value.text);
   }
   return edits;
 }
 
-/** Returns the reason if there is no such edit. */
+/** The file that holds a role's password, and its text with the new password. */
 async function editFor(
   { document, place, config }: ValidFiles,
   { role, password, passwords }: { readonly role: AgentRole; readonly password: string; readonly passwords: Passwords },
   earlier: ReadonlyMap<string, string>,
-): Promise<{ readonly file: string; readonly text: string } | string> {
+): Promise<Result<{ readonly file: string; readonly text: string }>> {
   const pathOf = (each: AgentRole, key: string): Path => ['postgresql', 'authentication', each, key];
-  if (config.postgresql[role]?.password === undefined) return 'none is configured';
+  if (config.postgresql[role]?.password === undefined) return failed('none is configured');
   const file = valueAt(document, pathOf(role, 'password_file'));
   if (typeof file === 'string' && file !== '') {
     const sharers = AGENT_ROLES.filter((each) => passwords[each] === password).map((each) =>
       pathOf(each, 'password_file').join('.'),
     );
     const other = LOCAL_CATALOG.find(({ name, path }) => !sharers.includes(name) && valueAt(document, path) === file);
-    return other === undefined ? { file, text: `${password}\n` } : `${other.name} uses the same file`;
+    return other === undefined
+      ? succeeded({ file, text: `${password}\n` })
+      : failed(`${other.name} uses the same file`);
   }
   const location = place(pathOf(role, 'password'));
   if (location?.kind !== 'file')
-    return `it comes from ${location === undefined ? 'an unknown place' : locationToText(location)}`;
+    return failed(`it comes from ${location === undefined ? 'an unknown place' : locationToText(location)}`);
   const before = earlier.get(location.file) ?? (await readFile(location.file, 'utf8').catch(() => ''));
   const text = withScalar(before, pathOf(role, 'password'), password);
-  return text === undefined ? `it is not written as a plain value in ${location.file}` : { file: location.file, text };
+  return text === undefined
+    ? failed(`it is not written as a plain value in ${location.file}`)
+    : succeeded({ file: location.file, text });
 }
 
 /** Replaces one value in YAML text and leaves every other byte as it is. Undefined if that would change the meaning of anything else. */

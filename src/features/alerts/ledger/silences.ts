@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { oneLine } from '../../../core/basics/one-line.ts';
+import { failed, type Result, succeeded } from '../../../core/basics/result.ts';
 import { ALERT_NAMES, CONDITIONS, isAlertName } from '../../health/catalog.ts';
 import type { SilenceRequest } from '../status.ts';
 import { type Ledger, type Silence, SILENCES_MAX } from './ledger.ts';
@@ -23,11 +24,12 @@ export const SILENCE_REQUEST = z.object({
 export type ValidSilence = z.output<typeof SILENCE_REQUEST>;
 
 /** The silence that the request asks for, or what is wrong with the request. */
-export function requestedSilence(request: ValidSilence, ledger: Ledger, id: string, nowMs: number): Silence | string {
+export function requestedSilence(request: ValidSilence, ledger: Ledger, id: string, nowMs: number): Result<Silence> {
   const { alert, seconds, member, reason } = request;
   const endsMs = Math.round(nowMs + seconds * 1000);
   const silence = { id, alert, member, reason: oneLine(reason), endsMs, keepMs: endsMs };
-  return objection(alert, member, ledger, nowMs) ?? silence;
+  const why = objection(alert, member, ledger, nowMs);
+  return why === undefined ? succeeded(silence) : failed(why);
 }
 
 function objection(alert: string, member: string, ledger: Ledger, nowMs: number): string | undefined {

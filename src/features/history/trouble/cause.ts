@@ -1,4 +1,5 @@
 // Chooses the cause that explains a symptom. Failures are explained by their errors, and waiting requests by what they wait for.
+import type { Result } from '../../../core/basics/result.ts';
 import type { Trouble } from '../../health/facts/trends.ts';
 import { detailParts } from '../details.ts';
 import { errorKindNamed } from '../error-kinds.ts';
@@ -20,8 +21,10 @@ export interface Signs {
   readonly isWaiting: boolean;
 }
 
+type Load = Pick<LoadReport, 'findings' | 'waits' | 'rates'>;
+
 /** The cluster's history of the period, or why it is missing. */
-export type History = Pick<LoadReport, 'findings' | 'waits' | 'rates'> | string;
+export type History = Result<Load>;
 
 const QUERY_CHARS = 120;
 /** A name in a rarer message may be a value that someone has quoted wrongly. */
@@ -79,15 +82,17 @@ export function errorPhrase(kind: string, message: string | undefined): string {
 }
 
 function waitCause(history: History, wanted?: LoadFinding['kind']): Explanation | undefined {
-  if (typeof history === 'string') return undefined;
-  const finding = history.findings.find(({ kind }) => (wanted ? kind === wanted : explainsWaits(kind, history)));
+  if (history.kind === 'failed') return undefined;
+  const finding = history.value.findings.find(({ kind }) =>
+    wanted ? kind === wanted : explainsWaits(kind, history.value),
+  );
   if (finding === undefined || finding.kind === 'unexplained') return undefined;
   const { summary: cause, query, hint, session } = finding;
   const shown = query && (query.length > QUERY_CHARS ? `${query.slice(0, QUERY_CHARS)}…` : query);
   return { cause, query: shown || undefined, hint, session };
 }
 
-function explainsWaits(kind: LoadFinding['kind'], { waits, rates }: Exclude<History, string>): boolean {
+function explainsWaits(kind: LoadFinding['kind'], { waits, rates }: Load): boolean {
   const needed = NEEDS_WAIT[kind];
   if (needed === undefined) return !UNRELATED.has(kind);
   const sessions = needed.reduce((sum, wait) => sum + (waits[wait] ?? 0), 0);
@@ -95,7 +100,7 @@ function explainsWaits(kind: LoadFinding['kind'], { waits, rates }: Exclude<Hist
 }
 
 function unknownCause(history: History): Explanation {
-  if (typeof history === 'string') return { cause: `The cause is unknown, because ${history}.` };
-  const clues = history.findings.find(({ kind }) => kind === 'unexplained')?.hint;
+  if (history.kind === 'failed') return { cause: `The cause is unknown, because ${history.why}.` };
+  const clues = history.value.findings.find(({ kind }) => kind === 'unexplained')?.hint;
   return { cause: sentences('The cause is unknown.', clues) };
 }

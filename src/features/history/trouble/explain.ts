@@ -2,6 +2,7 @@
 import { readEndpoints } from '../../../client/connect/endpoints.ts';
 import { featureSettingsOf } from '../../../config/features/feature-settings.ts';
 import { hostPortText, isLoopback } from '../../../config/values/address.ts';
+import { failed, succeeded } from '../../../core/basics/result.ts';
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FeatureContext } from '../../feature.ts';
 import { schemaScanOf } from '../../health/facts/collect.ts';
@@ -37,9 +38,9 @@ async function readHistory(context: FeatureContext<'history'>, period: Period): 
       budgetMs: BUDGET_MS,
     });
     const lacksLeader = report.verdict === null;
-    return lacksLeader ? 'the history could not be read in time' : report;
+    return lacksLeader ? failed('the history could not be read in time') : succeeded(report);
   } catch (error) {
-    return `the history could not be read: ${reasonOf(error)}`;
+    return failed(`the history could not be read: ${reasonOf(error)}`);
   }
 }
 

@@ -1,6 +1,7 @@
 // Asks every member for its usage.
 import { callFeature, isUnsupported } from '../../../client/feature-client.ts';
 import { isFeatureConfigured } from '../../../config/features/feature-settings.ts';
+import { failed, succeeded } from '../../../core/basics/result.ts';
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { FeatureContext, LocalMember } from '../../feature.ts';
 import { fromAlerts } from '../../health/facts/from-alerts.ts';
@@ -24,14 +25,13 @@ export async function observeMembers(
   const others = (view?.members ?? [])
     .filter(({ name }) => name !== context.name)
     .map((member) =>
-      callFeature(context, member, call).catch(
-        (error: unknown) =>
-          `${member.name} could not be read: ${isUnsupported(error) ? RUNS_PATRONI : reasonOf(error)}`,
+      callFeature(context, member, call).then(succeeded, (error: unknown) =>
+        failed(`${member.name} could not be read: ${isUnsupported(error) ? RUNS_PATRONI : reasonOf(error)}`),
       ),
     );
   const [{ roster }, ...answers] = await Promise.all([
     fromAlerts(context, local.config()),
-    readUsage(local, context.name, database),
+    readUsage(local, context.name, database).then(succeeded),
     ...others,
   ]);
   const absent =
@@ -41,7 +41,9 @@ export async function observeMembers(
   if (roster === undefined && isFeatureConfigured(context.sources(), 'alerts'))
     absent.push('the alerts did not report which members are expected');
   return {
-    usages: answers.filter((each) => typeof each !== 'string').toSorted((a, b) => a.member.localeCompare(b.member)),
-    gaps: [...absent, ...answers.filter((each) => typeof each === 'string')],
+    usages: answers
+      .flatMap((each) => (each.kind === 'succeeded' ? [each.value] : []))
+      .toSorted((a, b) => a.member.localeCompare(b.member)),
+    gaps: [...absent, ...answers.flatMap((each) => (each.kind === 'failed' ? [each.why] : []))],
   };
 }

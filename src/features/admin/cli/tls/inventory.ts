@@ -36,13 +36,13 @@ export async function readInventory(view: ClusterView, skip: readonly string[], 
     session,
   );
   const entries = answers.flatMap((answer) => answer.entries);
-  const servers = await etcdEntries(view, session);
+  const servers = await etcdServers(view, session);
   return {
     entries: withEtcdServers(
       entries,
-      servers.filter((each) => typeof each !== 'string'),
+      servers.flatMap(({ entry }) => entry ?? []),
     ),
-    silentEtcd: servers.filter((each) => typeof each === 'string'),
+    silentEtcd: servers.filter(({ entry }) => entry === undefined).map(({ name }) => name),
     reached: answers.map(({ agent }) => agent),
     missing: [...silent, ...absentMembers(view)].filter((name) => !skip.includes(name)),
   };
@@ -68,12 +68,18 @@ export function daysLeft({ certificate }: Pick<Entry, 'certificate'>, now: Date)
   return summary && Math.floor((Date.parse(summary.expiresAt) - now.getTime()) / 86_400_000);
 }
 
-/** Has only the name of a server that does not present a certificate. */
-async function etcdEntries({ members }: ClusterView, session: Session): Promise<readonly (Entry | string)[]> {
+interface EtcdServer {
+  readonly name: string;
+  /** Absent if the server did not present a certificate. */
+  readonly entry?: Entry;
+}
+
+/** The etcd servers that use TLS for their clients. */
+async function etcdServers({ members }: ClusterView, session: Session): Promise<readonly EtcdServer[]> {
   const material = readTls(session.etcd?.options.tls);
   const secureContext = material.kind === 'ok' ? material.context : undefined;
   const found = ((await etcdHosts(session)) ?? []).map(
-    async ({ name, clients, peers }): Promise<readonly (Entry | string)[]> => {
+    async ({ name, clients, peers }): Promise<readonly EtcdServer[]> => {
       const endpoint = clients.find(({ isTls }) => isTls);
       if (endpoint === undefined) return [];
       const served = await servedCertificate({ ...endpoint, secureContext });
@@ -94,16 +100,9 @@ async function etcdEntries({ members }: ClusterView, session: Session): Promise<
         hosts,
       };
       const blocker = 'no member names its files in kornak.admin.etcd';
-      return served
-        ? [
-            {
-              ...entry,
-              blocker,
-              certificate: served.toString(),
-              defect: validityDefect(served, hosts, session.terminal.now()),
-            },
-          ]
-        : [name];
+      if (served === undefined) return [{ name }];
+      const defect = validityDefect(served, hosts, session.terminal.now());
+      return [{ name, entry: { ...entry, blocker, certificate: served.toString(), defect } }];
     },
   );
   return (await Promise.all(found)).flat();
