@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { open, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { failed, type Result, succeeded } from '../../core/basics/result.ts';
 import type { PostmasterId } from '../../core/model/local-postgres.ts';
 import { RESTORE_ERRORS } from '../../errors/features/restore.ts';
 import { killWritersOf } from '../../postgres/jobs/context/copy-programs.ts';
@@ -43,11 +44,11 @@ const QUICK_STOP_MS = 5_000;
 const SQL_MS = 10_000;
 const LOG_TAIL_BYTES = 32_768;
 
-export async function readControl(local: Instance, dir: string): Promise<CopyControl | string> {
+export async function readControl(local: Instance, dir: string): Promise<Result<CopyControl>> {
   const program = postgresProgram(local, 'pg_controldata');
   const result = await runAsPostgres(local, { program, args: [dir], env: { LC_ALL: 'C' } }, SQL_MS);
   const file = controlDataFromText(result.stdout);
-  if (file === undefined) return programFailure('pg_controldata', result);
+  if (file === undefined) return failed(programFailure('pg_controldata', result));
   const fields = controlFields(result.stdout);
   const parameters = Object.fromEntries<string>([
     ...[...file.standbyMinimums].map(([name, value]) => [name, String(value)] as const),
@@ -56,13 +57,13 @@ export async function readControl(local: Instance, dir: string): Promise<CopyCon
     ),
   ]);
   const size = (label: string): bigint => BigInt(fields.get(label) ?? 0);
-  return {
+  return succeeded({
     ...file,
     parameters,
     layout: { segmentBytes: size('Bytes per WAL segment'), pageBytes: size('WAL block size') },
     catalogVersion: fields.get('Catalog version number') ?? '',
     isInBackup: !/^0\/0+$/.test(fields.get('Backup start location') ?? ''),
-  };
+  });
 }
 
 export class CopyServer {
@@ -97,8 +98,8 @@ export class CopyServer {
 
   async control(): Promise<CopyControl> {
     const control = await readControl(this.local, this.dir);
-    if (typeof control === 'string') throw this.failure(control);
-    return control;
+    if (control.kind === 'failed') throw this.failure(control.why);
+    return control.value;
   }
 
   /** Does not wait until it accepts connections. The server outlives the feature host, except in a drill. `recorded` replaces the settings in pg_control. */

@@ -1,5 +1,6 @@
 // Carries the backup repositories through an upgrade.
 import { hasRepository, hasSecond, type RepositoryName } from '../../config/features/backup.ts';
+import { failed, succeeded } from '../../core/basics/result.ts';
 import { reasonOf } from '../../core/basics/thrown.ts';
 import { UPGRADE_ERRORS } from '../../errors/features/upgrade.ts';
 import { deadlineIn, poll } from '../../system/deadline.ts';
@@ -34,16 +35,16 @@ function isUsable({ backups }: BackupListing): boolean {
 export async function checkRepositories(local: UpgradingMember): Promise<Pick<UpgradePlan, 'problems' | 'warnings'>> {
   if (!isPaired(local)) return { problems: [], warnings: [] };
   const status = await callOn(local, local.context.name, BACKUP_API.status);
-  const second = await list(local, 'second').catch(reasonOf);
+  const second = await list(local, 'second').then(succeeded, (error: unknown) => failed(reasonOf(error)));
   const reasons = [status, status.second].flatMap((each) =>
     each?.suspension === undefined ? [] : [`${each.location} has had no full backup since it was suspended`],
   );
-  if (typeof second === 'string') reasons.push(`the second repository cannot be read: ${second}`);
+  if (second.kind === 'failed') reasons.push(`the second repository cannot be read: ${second.why}`);
   const remedy = 'repair that repository, or remove it from kornak.backup; see "kornakctl backup status"';
   return {
     problems: reasons.map((reason) => UPGRADE_ERRORS.notReady({ reason, remedy })),
     warnings:
-      typeof second === 'string' || isUsable(second)
+      second.kind === 'failed' || isUsable(second.value)
         ? []
         : ['The second repository has no usable backup. First run "kornakctl backup create --repo second".'],
   };

@@ -1,6 +1,7 @@
 // Gets the WAL that a running primary has not archived yet into the archive, before recovery needs it, and checks that it has arrived.
 import { callFeature } from '../../../client/feature-client.ts';
 import { probeMember } from '../../../client/members/probe.ts';
+import { failed, type Result, succeeded } from '../../../core/basics/result.ts';
 import { reasonOf } from '../../../core/basics/thrown.ts';
 import type { Member } from '../../../core/model/cluster.ts';
 import { type Lsn, lsnToText } from '../../../core/model/lsn.ts';
@@ -85,11 +86,12 @@ async function whyUnconfirmed(
   // The position needs no login. Another cluster usually has another one, but it also archives without being asked.
   const { status } = await probeMember(primary, context, { budgetMs: STATUS_MS });
   const answer = await askToArchive(local, primary);
-  const waits = typeof answer === 'string' && request.accept_archive_end !== true;
-  let position = status?.lsn ?? (answer === true ? primary.data.xlogLocation : undefined);
+  const hasArchived = answer.kind === 'succeeded' ? answer.value : undefined;
+  const waits = answer.kind === 'failed' && request.accept_archive_end !== true;
+  let position = status?.lsn ?? (hasArchived === true ? primary.data.xlogLocation : undefined);
   if (waits) position ??= await nextPublishedPosition(local, original, request);
   const cause = causeOf(answer);
-  if (position === undefined || answer === false) return cause ?? 'it has not reported its WAL position';
+  if (position === undefined || hasArchived === false) return cause ?? 'it has not reported its WAL position';
   const missing = await whyMissing(original, position, within(local, waits ? ARCHIVES_UNASKED_MS : 0));
   return missing && [missing, cause].filter(Boolean).join(', and ');
 }
@@ -129,19 +131,20 @@ async function whyMissing(original: Original, position: Lsn, deadline: Deadline)
   }
 }
 
-/** Returns whether the primary has archived its current segment, or else why it has not answered that. */
-async function askToArchive({ context }: Instance, primary: Member): Promise<boolean | string> {
+/** Returns whether the primary has archived its current segment. Fails if it has not answered that. */
+async function askToArchive({ context }: Instance, primary: Member): Promise<Result<boolean>> {
   try {
-    return (await callFeature(context, primary, { ...RESTORE_API.archiveWal, budgetMs: ARCHIVE_MS })).archived;
+    const { archived } = await callFeature(context, primary, { ...RESTORE_API.archiveWal, budgetMs: ARCHIVE_MS });
+    return succeeded(archived);
   } catch (error) {
     context.log.log('WARNING', `could not archive the current WAL: ${reasonOf(error)}`);
-    return reasonOf(error);
+    return failed(reasonOf(error));
   }
 }
 
-function causeOf(answer: boolean | string): string | undefined {
-  if (typeof answer === 'string') return `the request to archive failed: ${answer}`;
-  return answer ? undefined : 'its archiving is failing, slow or off';
+function causeOf(answer: Result<boolean>): string | undefined {
+  if (answer.kind === 'failed') return `the request to archive failed: ${answer.why}`;
+  return answer.value ? undefined : 'its archiving is failing, slow or off';
 }
 
 async function isArchived({ readCatalog, timeline }: Original, position: Lsn): Promise<boolean> {

@@ -90,8 +90,8 @@ export async function runTool(
 
 export async function controlOf(local: Instance, dir: string): Promise<CopyControl['control']> {
   const file = await readControl(local, dir);
-  if (typeof file === 'string') throw stepFailure(local, file);
-  return file.control;
+  if (file.kind === 'failed') throw stepFailure(local, file.why);
+  return file.value.control;
 }
 
 /** Gives `work` the variables with which libpq logs in to the member's server. pg_upgrade takes no connection string. */
