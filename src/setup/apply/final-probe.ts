@@ -1,4 +1,5 @@
 // The end of `setup apply`: repair the probe's and PgBouncer's roles, and try every endpoint as a client.
+import { failed, type Result, succeeded } from '../../core/basics/result.ts';
 import { recordFromJson } from '../../core/layout/fields.ts';
 import type { Terminal } from '../../ctl/terminal/terminal.ts';
 import { HOST_ERRORS } from '../../errors/features/host.ts';
@@ -17,15 +18,15 @@ const PROBE_MS = 90_000;
 const ATTEMPTS = 3;
 const PAUSE_MS = 5_000;
 
-/** Returns the error output if the probe did not run. */
-async function probeOn(node: Host, shellFor: ShellFor, terminal: Terminal): Promise<ProbeRun | string> {
+/** If the probe did not run, fails with its error output. */
+async function probeOn(node: Host, shellFor: ShellFor, terminal: Terminal): Promise<Result<ProbeRun>> {
   for (let attempt = 1; ; attempt += 1) {
     const result = await shellFor(node).run(kornakctl('probe', '--repair', '--json'), PROBE_MS);
     if (result.kind !== 'exited') throw new KornakError(accessProblem(node, result));
     const { data: run } = PROBE_RUN.safeParse(recordFromJson(result.stdout));
-    if (run !== undefined) return run;
+    if (run !== undefined) return succeeded(run);
     const why = result.stderr.trim();
-    if (attempt === ATTEMPTS || hasNoProbe(why) || hasRepairFailed(why)) return why;
+    if (attempt === ATTEMPTS || hasNoProbe(why) || hasRepairFailed(why)) return failed(why);
     await terminal.sleep(PAUSE_MS);
   }
 }
@@ -49,13 +50,13 @@ export async function runFinalProbe(
 ): Promise<boolean> {
   terminal.progress('running kornakctl probe');
   const run = await probeOn(node, shellFor, terminal);
-  if (typeof run === 'string') {
-    terminal.talk(`Warning: no endpoint was tried, because "kornakctl probe" failed on ${node.name}:\n${run}`);
-    return hasNoProbe(run) || (isOneHost && !hasRepairFailed(run));
+  if (run.kind === 'failed') {
+    terminal.talk(`Warning: no endpoint was tried, because "kornakctl probe" failed on ${node.name}:\n${run.why}`);
+    return hasNoProbe(run.why) || (isOneHost && !hasRepairFailed(run.why));
   }
-  for (const line of runLines(run)) terminal.out(line);
+  for (const line of runLines(run.value)) terminal.out(line);
   // A new balancer can take minutes to accept its targets. If it has worked before, doctor reports it as critical.
-  const all = failuresOf(run);
+  const all = failuresOf(run.value);
   const failures = all.filter(({ failure }) => failure.code !== PROBE_ERRORS.balancerFailed.code);
   if (failures.length < all.length)
     terminal.talk(

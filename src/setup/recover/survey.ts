@@ -1,5 +1,6 @@
 // Finds the survivors and what they hold. It relies on the hosts' own files, so it needs neither the secrets nor an exact cluster file.
 import { tagsFrom } from '../../api/peers/peer-status.ts';
+import { failed, type Result, succeeded } from '../../core/basics/result.ts';
 import type { Survivor } from '../../core/explain/survivors.ts';
 import { textField } from '../../core/layout/fields.ts';
 import { type Keys, keysFor } from '../../core/layout/keys.ts';
@@ -39,15 +40,15 @@ export interface EtcdCopy {
   readonly view: ClusterView | undefined;
 }
 
-/** Returns the reason if the machine is not this host of the cluster, or cannot be reached. */
-async function readHost(host: Host, observer: Observer): Promise<ObservedHost | string> {
+/** Fails if the machine is not this host of the cluster, or cannot be reached. */
+async function readHost(host: Host, observer: Observer): Promise<Result<ObservedHost>> {
   const seen = await readFacts(host, observer);
-  if ('code' in seen) return `setup cannot use it (${seen.message})`;
+  if ('code' in seen) return failed(`setup cannot use it (${seen.message})`);
   const { manifest } = seen.facts;
   const own = manifest?.hosts.find((each) => isSameHost(each, host) && each.name === manifest.host);
   if (own === undefined || manifest?.cluster !== observer.spec.name)
-    return `it is not set up as that host of ${observer.spec.name}`;
-  return { ...seen, roles: own.roles };
+    return failed(`it is not set up as that host of ${observer.spec.name}`);
+  return succeeded({ ...seen, roles: own.roles });
 }
 
 /** Throws Refusal unless every host that the survivors know of either answers or is named as lost. */
@@ -55,7 +56,7 @@ export async function findHosts(lostNames: readonly string[], observer: Observer
   const { spec } = observer;
   const listed = spec.hosts.filter(({ name }) => !lostNames.includes(name));
   const answers = await Promise.all(listed.map((host) => readHost(host, observer)));
-  const seen = answers.filter((answer) => typeof answer !== 'string');
+  const seen = answers.flatMap((answer) => (answer.kind === 'succeeded' ? [answer.value] : []));
   const record = recordOn(seen);
   const fenced = record?.lost ?? [];
   const recorded = mergeHosts([...seen.flatMap(({ facts }) => facts.manifest?.hosts ?? []), ...fenced]);
@@ -66,8 +67,8 @@ export async function findHosts(lostNames: readonly string[], observer: Observer
   const lost = known.filter((host) => lostNames.includes(host.name) || fenced.some((each) => isSameHost(each, host)));
   const survivor = async (host: Host): Promise<ObservedHost> => {
     const answer = answers[listed.findIndex((each) => isSameHost(each, host))] ?? (await readHost(host, observer));
-    if (typeof answer !== 'string') return answer;
-    throw new Refusal(RECOVER_ERRORS.survivorUnusable({ host: hostLabel(host), reason: answer }));
+    if (answer.kind === 'succeeded') return answer.value;
+    throw new Refusal(RECOVER_ERRORS.survivorUnusable({ host: hostLabel(host), reason: answer.why }));
   };
   const survivors = await Promise.all(known.filter((host) => !lost.includes(host)).map(survivor));
   return { survivors, lost, record, ...settingsOf(survivors, spec.name) };
