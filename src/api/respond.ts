@@ -76,7 +76,7 @@ async function answerOf(
   const asked = { path, query: queryFrom(search), body: read?.value ?? {}, isAdmitted };
   const record = responder.audit.asked(request, endpoint, asked);
   const work = handle(endpoint, asked, responder, request.socket.remoteAddress);
-  const answer = await (endpoint.isPatient === true ? work : within(ANSWER_MS, work));
+  const answer = await (endpoint.isPatient === true ? work : answerOrTimeout(ANSWER_MS, work));
   record(answer);
   return request.method === 'HEAD' || request.method === 'OPTIONS' ? { status: answer.status } : answer;
 }
@@ -142,7 +142,7 @@ function splitTarget(target: string): { readonly path: string; readonly search: 
   return { path: path.startsWith('/') ? path : `/${path}`, search: rest.join('?') };
 }
 
-async function within(budgetMs: number, work: Promise<Answer>): Promise<Answer> {
+async function answerOrTimeout(budgetMs: number, work: Promise<Answer>): Promise<Answer> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<Answer>((resolve) => {
     timer = setTimeout(() => {

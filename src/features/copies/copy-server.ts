@@ -19,7 +19,7 @@ import { readAt } from '../../system/read-range.ts';
 import { Refusal } from '../../system/refusal.ts';
 import { programFailure } from '../../system/run-program.ts';
 import { writeFileIfChanged } from '../../system/write-file.ts';
-import { type Instance, postgresProgram, runAsPostgres, within } from './instance.ts';
+import { deadlineFor, type Instance, postgresProgram, runAsPostgres } from './instance.ts';
 import { OWN_SOCKET_RULE } from './access-rules.ts';
 import { extensionSettings, isolationSettings, originLimits, type Parameters } from './server-settings.ts';
 import { createSocketDirectory, removeSocketDirectory } from './socket-directory.ts';
@@ -163,7 +163,7 @@ export class CopyServer {
 
   /** Runs the statements as the configured superuser, and returns the first row of the last one. */
   sql(...statements: readonly string[]): Promise<Readonly<Record<string, unknown>>> {
-    const deadline = within(this.local, SQL_MS);
+    const deadline = deadlineFor(this.local, SQL_MS);
     return withConnection(this.place, 'restore', deadline, async (connection) => {
       let row = {};
       for (const statement of statements) [row = {}] = await connection.query(statement, deadline);
@@ -173,7 +173,7 @@ export class CopyServer {
 
   /** Writes the dirty buffers, if the WAL has had a checkpoint since the last restartpoint. */
   async flush(): Promise<void> {
-    const deadline = within(this.local, STOP_MS);
+    const deadline = deadlineFor(this.local, STOP_MS);
     await withConnection(this.place, 'restore', deadline, async (connection) => {
       for (const statement of ['SET statement_timeout = 0', 'CHECKPOINT']) await connection.query(statement, deadline);
     });
@@ -188,7 +188,7 @@ export class CopyServer {
   /** Shuts down cleanly, or throws. */
   async stop(): Promise<void> {
     if (this.#postmaster !== undefined && this.isRunning()) signal(this.#postmaster.pid, 'SIGINT');
-    await poll(() => (this.isRunning() ? undefined : true), POLL_MS, within(this.local, STOP_MS));
+    await poll(() => (this.isRunning() ? undefined : true), POLL_MS, deadlineFor(this.local, STOP_MS));
     const { state } = (await this.control()).control;
     if (this.isRunning() || !state.startsWith('shut down')) throw this.failure('it did not shut down cleanly');
     await removeSocketDirectory(this.local, this.dir);

@@ -57,7 +57,8 @@ export async function readView({ context }: Pick<Instance, 'context'>): Promise<
   return (await context.dcs.read(context.scope)).view;
 }
 
-export function within({ context, signal }: Instance, budgetMs: number): Deadline {
+/** A deadline that also ends when the current request or task is cancelled. */
+export function deadlineFor({ context, signal }: Instance, budgetMs: number): Deadline {
   return deadlineIn(context.clock, budgetMs, signal);
 }
 
@@ -84,7 +85,7 @@ export function runAsPostgres(
   budgetMs = BULK_MS,
 ): Promise<ProgramResult> {
   const env = { ...run.env, ...(fills !== undefined && writerMark(fills)) };
-  return runProgram({ ...run, env, runAs: local.member.runAs, deadline: within(local, budgetMs) });
+  return runProgram({ ...run, env, runAs: local.member.runAs, deadline: deadlineFor(local, budgetMs) });
 }
 
 export function hasSucceeded({ kind, code }: ProgramResult): boolean {

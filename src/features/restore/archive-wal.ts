@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { poll } from '../../system/deadline.ts';
 import { exists } from '../../system/write-file.ts';
-import { type Instance, within } from '../copies/instance.ts';
+import { deadlineFor, type Instance } from '../copies/instance.ts';
 
 const WAIT_MS = 20_000;
 const POLL_MS = 50;
@@ -25,6 +25,6 @@ export function archiveCurrentWal(local: Instance): Promise<boolean> {
       // The first failure may be of an attempt that began earlier. The next one gives the segment to a repository that works.
       return (await failures()) < before + 2 ? undefined : false;
     };
-    return (await poll(look, POLL_MS, within(local, WAIT_MS))) === true;
+    return (await poll(look, POLL_MS, deadlineFor(local, WAIT_MS))) === true;
   });
 }

@@ -10,7 +10,7 @@ import { Refusal } from '../../system/refusal.ts';
 import { readUpgradeFile } from '../../system/upgrade-file.ts';
 import { RESTORE_API } from './api.ts';
 import { refusedSettings } from '../copies/server-settings.ts';
-import { type Instance, within } from '../copies/instance.ts';
+import { deadlineFor, type Instance } from '../copies/instance.ts';
 import type { RestoreRequest } from './request.ts';
 import type { VersionCheck } from './status.ts';
 import type { Catalog } from './plan/catalog.ts';
@@ -33,7 +33,7 @@ async function withVersion(local: Instance, major: number): Promise<Instance> {
   const { member, dataDir, binaries } = local;
   if (major === binaries.majorVersion) return local;
   const options = { ...member.config().postgresql, dataDir, binDir: member.binDir };
-  const found = await findMemberBinaries(options, within(local, FIND_MS), major);
+  const found = await findMemberBinaries(options, deadlineFor(local, FIND_MS), major);
   if (found.kind === 'missing') throw new Refusal(found.problem);
   return { ...local, binaries: found.binaries };
 }

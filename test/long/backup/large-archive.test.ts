@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { StandInBucket } from '../../../lab/backup/stand-in-bucket.ts';
 import { selfSigned } from '../../../src/features/backup/operations/certificate.ts';
 import { afterBackup, expiringNow, expiryRuns } from '../../../src/features/backup/operations/retention.ts';
-import { within } from '../../../src/features/copies/instance.ts';
+import { deadlineFor } from '../../../src/features/copies/instance.ts';
 import { readCatalog } from '../../../src/features/repository/archive-scanner.ts';
 import { coverageOf } from '../../../src/features/repository/coverage.ts';
 import { readInfo } from '../../../src/features/repository/pgbackrest/catalog.ts';
@@ -27,7 +27,7 @@ async function onBucket(retention: object = {}) {
   const backup = { program: bucket.program, repository: { path: server.repository }, retention };
   const sources = () => ({ local: { kornak: { backup } }, shared: {} });
   const host = { ...plain, context: { ...plain.context, sources } };
-  const deadline = within(host, 300_000);
+  const deadline = deadlineFor(host, 300_000);
   const settings = settingsFor(sources());
   const input = { settings, stanza: 'demo', dir: `${host.context.dir}/reader` };
   const repository = await writeRepository(input, host.member.runAs, deadline);
@@ -58,7 +58,7 @@ describe.skipIf(!HAS_PGBACKREST || !HAS_NEWEST_PGBACKREST)('with pgBackRest inst
 
     bucket.pretend(0);
     bucket.delayMs = () => 3_500;
-    await expect(readInfo(repository, within(host, 1_000))).rejects.toMatchObject({ problem: { code: 'KN0136' } });
+    await expect(readInfo(repository, deadlineFor(host, 1_000))).rejects.toMatchObject({ problem: { code: 'KN0136' } });
     expect((await readInfo(repository, deadline)).backups).toHaveLength(2);
   });
 

@@ -8,7 +8,7 @@ import { runDrill } from '../../../src/features/backup/operations/run-drill.ts';
 import type { Operation } from '../../../src/features/backup/operations/start.ts';
 import { readCatalog } from '../../../src/features/repository/archive-scanner.ts';
 import { writeRepository } from '../../../src/features/repository/pgbackrest/repository.ts';
-import { type Instance, within } from '../../../src/features/copies/instance.ts';
+import { deadlineFor, type Instance } from '../../../src/features/copies/instance.ts';
 import { endInspection, inspect } from '../../../src/features/restore/inspect.ts';
 import { survey } from '../../../src/features/restore/plan/survey.ts';
 import type { RestoreRequest } from '../../../src/features/restore/request.ts';
@@ -36,8 +36,8 @@ async function ordersIn(host: Instance, request: Partial<RestoreRequest>): Promi
 
 async function read(host: Instance) {
   const input = { settings: settingsFor(host.context.sources()), stanza: 'demo', dir: `${host.context.dir}/reader` };
-  const repository = await writeRepository(input, host.member.runAs, within(host, 60_000));
-  const catalog = await readCatalog(repository, within(host, 60_000));
+  const repository = await writeRepository(input, host.member.runAs, deadlineFor(host, 60_000));
+  const catalog = await readCatalog(repository, deadlineFor(host, 60_000));
   return { repository, catalog, coverage: coverageOf(catalog) };
 }
 
@@ -47,7 +47,7 @@ async function drill(host: Instance, ...queries: readonly string[]) {
   const operation = {
     setup: { context, member: host.member },
     task: { progress: () => undefined },
-    deadline: within(host, 300_000),
+    deadline: deadlineFor(host, 300_000),
   };
   return runDrill(operation as unknown as Operation, planDrill(await read(host), undefined));
 }

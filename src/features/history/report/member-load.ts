@@ -22,14 +22,14 @@ export async function memberLoad(store: HistoryStore, steps: Steps, database?: s
   const sampledBefore: MemberLoad['sampled_before'][number][] = [];
   let cores = 0;
   for await (const slice of store.slices(steps, steps.step_ms)) {
-    current.add(within(database, slice));
+    current.add(usageIn(database, slice));
     cores = slice.cores;
     if (slice.sampled_ms > 0) points.push(pointOf(slice));
   }
   // The period before is only summed up, so it needs no fine steps.
   for (const part of inFewerSteps({ ...steps, ...periodBefore(steps) }))
     for await (const slice of store.slices(part, part.step_ms)) {
-      before.add(within(database, slice));
+      before.add(usageIn(database, slice));
       sampledBefore.push({ at_ms: slice.at, is_leader: slice.is_leader, sampled_ms: slice.sampled_ms });
     }
   const usage = current.result(QUERIES_MAX);
@@ -58,7 +58,7 @@ export async function memberSamples(store: HistoryStore, steps: Steps): Promise<
   return samples;
 }
 
-function within(database: string | undefined, usage: Usage): Usage {
+function usageIn(database: string | undefined, usage: Usage): Usage {
   if (database === undefined) return usage;
   return {
     ...usage,

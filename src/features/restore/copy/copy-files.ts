@@ -9,7 +9,7 @@ import { confNamesOf } from '../../../postgres/access/base/options.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { programFailure, runProgram } from '../../../system/run-program.ts';
 import { ensureDirectory, exists, replaceIfChanged, syncAll } from '../../../system/write-file.ts';
-import { BULK_MS, type Instance, hasSucceeded, readAsPostgres, within } from '../../copies/instance.ts';
+import { BULK_MS, deadlineFor, type Instance, hasSucceeded, readAsPostgres } from '../../copies/instance.ts';
 import type { CatalogBackup, Tablespace } from '../plan/catalog.ts';
 import type { BackupSource } from '../source/source.ts';
 import { parked, parkedTablespace, walHomeOf } from '../../copies/places.ts';
@@ -79,6 +79,6 @@ async function removeSettings(local: Instance, path: string, isUnwanted: (name: 
 /** Preserves owners, modes and links. */
 async function copy(local: Instance, paths: readonly string[]): Promise<void> {
   const args = ['--archive', '--remove-destination', '--', ...paths];
-  const result = await runProgram({ program: 'cp', args, runAs: undefined, deadline: within(local, BULK_MS) });
+  const result = await runProgram({ program: 'cp', args, runAs: undefined, deadline: deadlineFor(local, BULK_MS) });
   if (!hasSucceeded(result)) throw new Refusal(POSTGRES_ERRORS.copyFailed({ detail: programFailure('cp', result) }));
 }

@@ -7,7 +7,7 @@ import type { Member } from '../../../core/model/cluster.ts';
 import { type Lsn, lsnToText } from '../../../core/model/lsn.ts';
 import { decodeDynamicConfig } from '../../../core/settings/dynamic-config.ts';
 import { type Deadline, poll } from '../../../system/deadline.ts';
-import { type Instance, within } from '../../copies/instance.ts';
+import { deadlineFor, type Instance } from '../../copies/instance.ts';
 import { WalPath } from '../../repository/coverage.ts';
 import { RESTORE_API } from '../api.ts';
 import { archiveEndNote, assertEndAccepted } from '../plan/archive-end.ts';
@@ -92,7 +92,7 @@ async function whyUnconfirmed(
   if (waits) position ??= await nextPublishedPosition(local, original, request);
   const cause = causeOf(answer);
   if (position === undefined || hasArchived === false) return cause ?? 'it has not reported its WAL position';
-  const missing = await whyMissing(original, position, within(local, waits ? ARCHIVES_UNASKED_MS : 0));
+  const missing = await whyMissing(original, position, deadlineFor(local, waits ? ARCHIVES_UNASKED_MS : 0));
   return missing && [missing, cause].filter(Boolean).join(', and ');
 }
 
@@ -117,7 +117,7 @@ async function nextPublishedPosition(
     const isCurrent = position !== primary.data.xlogLocation || clock.bootMs() - startMs >= ttlMs + loopWaitMs;
     return isCurrent ? { position } : undefined;
   };
-  return (await poll(look, POLL_MS, within(local, PUBLISHED_MS_MAX)).catch(() => undefined))?.position;
+  return (await poll(look, POLL_MS, deadlineFor(local, PUBLISHED_MS_MAX)).catch(() => undefined))?.position;
 }
 
 /** Looks at least once. Returns undefined as soon as the archive has the WAL up to `position`. */

@@ -9,7 +9,7 @@ import { putPlaceholders } from '../../../postgres/access/wal/placeholders.ts';
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { removeFile } from '../../../system/write-file.ts';
-import { configuredParameter, within } from '../../copies/instance.ts';
+import { configuredParameter, deadlineFor } from '../../copies/instance.ts';
 import type { CopyServer } from '../../copies/copy-server.ts';
 import { unlinkDroppedTablespaces, unlockTablespaces } from './late-tablespaces.ts';
 import { spoolIn } from '../../copies/places.ts';
@@ -98,7 +98,7 @@ export async function openWithLibraries(server: CopyServer): Promise<Parameters>
 export async function awaitOpen(server: CopyServer, asStandby: boolean): Promise<void> {
   const look = async (): Promise<boolean | undefined> =>
     server.isRunning() ? (await stateOf(server))?.isRecovering === asStandby || undefined : false;
-  if ((await poll(look, POLL_MS, within(server.local, OPEN_MS))) === true) return;
+  if ((await poll(look, POLL_MS, deadlineFor(server.local, OPEN_MS))) === true) return;
   server.local.signal.throwIfAborted();
   throw server.failure(server.isRunning() ? 'it did not start in time' : failureIn(await server.log()));
 }

@@ -10,7 +10,7 @@ import { removeIdlePlaceholders } from '../../../postgres/access/wal/placeholder
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { readIfPresent, removeFile, writeFileIfChanged } from '../../../system/write-file.ts';
-import { BULK_MS, within } from '../../copies/instance.ts';
+import { BULK_MS, deadlineFor } from '../../copies/instance.ts';
 import type { Tablespace } from '../plan/catalog.ts';
 import { type Target, targetText } from '../request.ts';
 import type { CopyServer } from '../../copies/copy-server.ts';
@@ -167,7 +167,7 @@ async function awaitStop(server: CopyServer, recovery: Recovery): Promise<string
     if (stillMs > STALL_MS) throw notReached(recovery, `replay made no progress for ${STALL_MS / 60_000} minutes`);
     return undefined;
   };
-  return (await poll(look, POLL_MS, within(server.local, BULK_MS)))?.stopPoint;
+  return (await poll(look, POLL_MS, deadlineFor(server.local, BULK_MS)))?.stopPoint;
 }
 
 interface State {

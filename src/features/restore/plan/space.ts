@@ -8,7 +8,7 @@ import { sizesOf, tableDirectories } from '../../../postgres/access/data/data-si
 import { checkSpace, type SpaceNeed, volumeOf } from '../../../system/disk-space.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { RESERVE_BYTES } from '../../copies/disk-watch.ts';
-import { type Instance, scratchDirOf, within } from '../../copies/instance.ts';
+import { deadlineFor, type Instance, scratchDirOf } from '../../copies/instance.ts';
 import { walHomeOf } from '../../copies/places.ts';
 import type { RestoreRequest } from '../request.ts';
 import type { Tablespace } from './catalog.ts';
@@ -27,7 +27,7 @@ export async function assertFits(local: Instance, request: RestoreRequest, copy:
   const needs = await needsOf(local, copy);
   let verdict = await checkSpace(needs);
   if (verdict.kind === 'short' && request.overwrite === true) {
-    const sizes = await sizesOf(await tableDirectories(local.dataDir), within(local, MEASURE_MS));
+    const sizes = await sizesOf(await tableDirectories(local.dataDir), deadlineFor(local, MEASURE_MS));
     verdict = await checkSpace([...needs, ...sizes.map(({ dir, bytes }) => ({ dir, bytes: bytes && -bytes }))]);
   }
   if (verdict.kind !== 'short') return verdict.kind === 'unknown' ? verdict.warning : undefined;

@@ -7,7 +7,7 @@ import type { TaskProgress } from '../../../core/model/task.ts';
 import { RESTORE_ERRORS } from '../../../errors/features/restore.ts';
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { BULK_MS, type Instance, readView, within } from '../../copies/instance.ts';
+import { BULK_MS, deadlineFor, type Instance, readView } from '../../copies/instance.ts';
 
 const STARTING = 'starting the primary';
 const POLL_MS = 50;
@@ -105,6 +105,6 @@ export async function awaitCluster(
     }
     return now?.isStuck === true || clock.bootMs() - last.sinceMs > STALL_MS ? false : undefined;
   };
-  if ((await poll(look, POLL_MS, within(local, BULK_MS))) !== true)
+  if ((await poll(look, POLL_MS, deadlineFor(local, BULK_MS))) !== true)
     throw new Refusal(RESTORE_ERRORS.notHealthy({ reason: last.reason }));
 }

@@ -15,7 +15,7 @@ import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import { exists } from '../../../system/write-file.ts';
 import { applyMove } from '../../copies/exchange.ts';
-import { type Instance, readView, within } from '../../copies/instance.ts';
+import { deadlineFor, type Instance, readView } from '../../copies/instance.ts';
 import { parked, parkedTablespace } from '../../copies/places.ts';
 import type { ClusterStop } from '../../host/cluster-stop.ts';
 import { survey } from '../plan/survey.ts';
@@ -77,7 +77,7 @@ async function awaitRelease(local: Instance, { operation, stop }: Overwrite): Pr
     operation.progress({ phase: `stopping ${member}`, waiting_for: awaited });
     return undefined;
   };
-  const isReleased = await poll(look, POLL_MS, within(local, STOP_MS));
+  const isReleased = await poll(look, POLL_MS, deadlineFor(local, STOP_MS));
   local.signal.throwIfAborted();
   if (isReleased !== true)
     throw new Refusal(RESTORE_ERRORS.cannotOverwrite({ member, reason: `timed out waiting for ${awaited}` }));

@@ -22,7 +22,7 @@ import { type Repository, writeRepository } from '../../repository/pgbackrest/re
 import { assertSupports, checkProgram } from '../../repository/pgbackrest/run.ts';
 import { type ArchiveGap, type BackupStatus, STATUS_ENDPOINT } from '../../repository/status.ts';
 import { spoolIn } from '../../copies/places.ts';
-import { BULK_MS, type Instance, within } from '../../copies/instance.ts';
+import { BULK_MS, deadlineFor, type Instance } from '../../copies/instance.ts';
 import { archiveMovesFor } from '../archive-move.ts';
 import type { Catalog } from '../plan/catalog.ts';
 import { namedBackup, type RestoreRequest } from '../request.ts';
@@ -163,7 +163,11 @@ async function probe(local: Instance, wanted: Wanted, request: Partial<RestoreRe
   const { name } = wanted;
   try {
     const source = await singleSource(local, wanted, request);
-    return { name, source, database: databaseFor(await readInfo(source.repository, within(local, PROBE_MS)), request) };
+    return {
+      name,
+      source,
+      database: databaseFor(await readInfo(source.repository, deadlineFor(local, PROBE_MS)), request),
+    };
   } catch (error) {
     if (!(error instanceof KornakError) || local.signal.aborted) throw error;
     return { name, problem: error.problem };
@@ -201,11 +205,11 @@ async function singleSource(
   const { binaries } = local;
   const { name, isPaired } = wanted;
   const configured = await openRepository(local, wanted);
-  const version = await checkProgram(configured, binaries.majorVersion, within(local, READ_MS));
+  const version = await checkProgram(configured, binaries.majorVersion, deadlineFor(local, READ_MS));
   assertSupports(version, wanted.settings.repository);
   const isSearched = isBucket(wanted.settings) && (request.repo_time !== undefined || wanted.isLost === true);
   const repository: LocatedRepository = isSearched
-    ? await locateInBucket(configured, request.repo_time, within(local, READ_MS))
+    ? await locateInBucket(configured, request.repo_time, deadlineFor(local, READ_MS))
     : configured;
   const isOwnArchive = isOwn(local, wanted);
   const spoolOf = (dataDir: string): string => join(spoolIn(dataDir), name === 'first' ? '' : name);
@@ -218,14 +222,14 @@ async function singleSource(
     archiveMoves: isSearched && isOwnArchive ? archiveMovesFor(wanted.settings, repository.subdirectory, request) : [],
     async catalog(timeline) {
       opened ??= await openArchive(local, wanted, repository, request);
-      return catalogFrom(await opened.wal.read(timeline, within(local, READING_MS)), opened.status);
+      return catalogFrom(await opened.wal.read(timeline, deadlineFor(local, READING_MS)), opened.status);
     },
     async tablespaces({ label }) {
-      const { tablespaceOids, tablespacePaths } = await readBackup(repository, label, within(local, READ_MS));
+      const { tablespaceOids, tablespacePaths } = await readBackup(repository, label, deadlineFor(local, READ_MS));
       return tablespaceOids.map((oid, index) => ({ oid: String(oid), path: tablespacePaths?.[index] ?? '' }));
     },
     extract: ({ label }, to) =>
-      restoreFiles({ ...repository, version }, label, to, within({ ...local, signal: to.signal }, BULK_MS)),
+      restoreFiles({ ...repository, version }, label, to, deadlineFor({ ...local, signal: to.signal }, BULK_MS)),
     restoreCommand(dataDir, until) {
       const prefetch = until === undefined ? undefined : { until, spoolDir: spoolOf(dataDir) };
       const command = restoreCommandFor(repository, dataDir, prefetch);
@@ -247,7 +251,7 @@ async function openArchive(
   request: Partial<RestoreRequest>,
 ): Promise<OpenArchive> {
   const [stanza, both] = await Promise.all([
-    readInfo(repository, within(local, READ_MS)),
+    readInfo(repository, deadlineFor(local, READ_MS)),
     // What the cluster knows of damage and gaps is about the present files.
     cluster === local.context.scope && request.repo_time === undefined ? backupStatus(local) : undefined,
   ]);
@@ -255,7 +259,7 @@ async function openArchive(
   const own = name === 'first' ? both : both?.second;
   const status = info.successorId === undefined ? own : undefined;
   const archive = archiveOf(repository, info);
-  const root = await archive.list('', within(local, READING_MS));
+  const root = await archive.list('', deadlineFor(local, READING_MS));
   const need = { ...request, known: status?.listing, lastSegment: local.drill?.lastSegment };
   return { wal: new NeededWal(archive, info, root, need), status };
 }
@@ -274,10 +278,12 @@ export function databaseFor(current: StanzaInfo, request: Partial<RestoreRequest
 /** Describes the stanza that this cluster archives into, if it belongs to this system identifier. Throws if it cannot be read. */
 export async function ownStanzaOf(local: Instance, systemId: string): Promise<string | undefined> {
   for (const wanted of archivesOf(local)) {
-    const info = await readInfo(await openRepository(local, wanted), within(local, READ_MS)).catch((error: unknown) => {
-      if (error instanceof KornakError && error.problem.code === BACKUP_ERRORS.noStanza.code) return undefined;
-      throw error;
-    });
+    const info = await readInfo(await openRepository(local, wanted), deadlineFor(local, READ_MS)).catch(
+      (error: unknown) => {
+        if (error instanceof KornakError && error.problem.code === BACKUP_ERRORS.noStanza.code) return undefined;
+        throw error;
+      },
+    );
     if (info?.systemId === systemId) return descriptionOf(wanted);
   }
   return undefined;
@@ -290,7 +296,7 @@ function openRepository(local: Instance, { settings, cluster, name }: Wanted): P
   return writeRepository(
     { settings: { ...settings, processes }, stanza, dir },
     local.member.runAs,
-    within(local, READ_MS),
+    deadlineFor(local, READ_MS),
   );
 }
 

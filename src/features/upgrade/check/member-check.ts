@@ -15,7 +15,7 @@ import { checkProgram } from '../../repository/pgbackrest/run.ts';
 import { featureProblem } from '../../host/problem-of.ts';
 import { linksIn, versionDirectoryIn, whyNotRenamable } from '../../copies/places.ts';
 import { librariesIn, refusedSettings } from '../../copies/server-settings.ts';
-import { type Instance, within } from '../../copies/instance.ts';
+import { deadlineFor, type Instance } from '../../copies/instance.ts';
 import { settingsFor } from '../../repository/settings.ts';
 import { tryMove } from '../data/debian.ts';
 import { outsideDirectories, placesOf } from '../data/directories.ts';
@@ -134,7 +134,7 @@ async function backupProblems(local: Instance, to: number): Promise<readonly Pro
   try {
     const settings = settingsFor(local.context.sources());
     if (hasRepository(settings))
-      await checkProgram({ program: settings.program, runAs: local.member.runAs }, to, within(local, ASK_MS));
+      await checkProgram({ program: settings.program, runAs: local.member.runAs }, to, deadlineFor(local, ASK_MS));
     return [];
   } catch (error) {
     const problem = featureProblem('upgrade', error);

@@ -4,7 +4,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { diskUsage } from '../../../system/disk-space.ts';
 import { removeTree } from '../../../system/file-tree.ts';
-import { BULK_MS, type Instance, within } from '../../copies/instance.ts';
+import { BULK_MS, deadlineFor, type Instance } from '../../copies/instance.ts';
 import { versionDirectoryIn } from '../../copies/places.ts';
 import { flushFileSystems, outsideDirectories } from './directories.ts';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -69,7 +69,7 @@ export function linkBatch(
 /** Reads the inodes into the kernel's cache and writes out its dirty pages, so that the stop waits for neither. */
 export async function warmUp(local: Instance): Promise<void> {
   const dirs = [local.dataDir, ...(await outsideDirectories(local.dataDir)).tablespaces];
-  const deadline = within(local, WARM_UP_MS);
+  const deadline = deadlineFor(local, WARM_UP_MS);
   for (const dir of dirs) await diskUsage(dir, deadline);
   await flushFileSystems(local, dirs);
 }

@@ -12,7 +12,7 @@ import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
 import type { Query } from '../../feature.ts';
 import type { Parameters } from '../../copies/server-settings.ts';
-import { type Instance, within } from '../../copies/instance.ts';
+import { deadlineFor, type Instance } from '../../copies/instance.ts';
 import type { Checkpoint } from '../protocol.ts';
 import type { PgUpgrade } from './pg-upgrade.ts';
 import { stepFailure } from './programs.ts';
@@ -84,7 +84,7 @@ export function drainSlots(local: Instance, onWait: (awaited: string) => void): 
       if (slot !== undefined) onWait(`the consumer of slot ${slot} to catch up`);
       return slot === undefined ? now : undefined;
     };
-    const drained = await poll(look, POLL_MS, within(local, DRAIN_MS));
+    const drained = await poll(look, POLL_MS, deadlineFor(local, DRAIN_MS));
     if (drained !== undefined) return drained;
     throw new Refusal(
       UPGRADE_ERRORS.slot({ slot: slot ?? '', reason: `it did not catch up within ${DRAIN_MS / 1000} s` }),
@@ -121,7 +121,7 @@ async function recordsFrom(local: Instance, timeline: number, start: string | nu
   const segmentBytes = await segmentSize(join(dataDir, 'pg_wal'));
   if (from === undefined || segmentBytes === undefined) return '';
   const options = { binNames: member.config().postgresql.binNames, runAs: member.runAs };
-  const waldump = waldumpOf({ binaries, options, deadline: within(local, WALDUMP_MS) });
+  const waldump = waldumpOf({ binaries, options, deadline: deadlineFor(local, WALDUMP_MS) });
   const scan = { dataDir, segmentBytes, timeline, from, limit: RECORDS_MAX };
   const chunks: string[] = [];
   await describeRecords(waldump, scan, (chunk) => chunks.push(chunk));

@@ -21,12 +21,12 @@ import { parked } from '../../copies/places.ts';
 import { isolationSettings, type Parameters } from '../../copies/server-settings.ts';
 import { createSocketDirectory, removeSocketDirectory } from '../../copies/socket-directory.ts';
 import {
+  deadlineFor,
   hasSucceeded,
   type Instance,
   postgresProgram,
   readAsPostgres,
   runAsPostgres,
-  within,
 } from '../../copies/instance.ts';
 import type { UpgradingMember } from '../journal.ts';
 import type { Template } from '../protocol.ts';
@@ -168,7 +168,7 @@ export class Workshop {
 
   sql<T>(local: Instance, database: string, work: (query: Query) => Promise<T>, budgetMs = SQL_MS): Promise<T> {
     const place = { host: this.socketDir, port: PORT, database, login: { username: this.template.superuser } };
-    const deadline = within(local, budgetMs);
+    const deadline = deadlineFor(local, budgetMs);
     return withConnection(place, 'upgrade', deadline, async (connection) => {
       await connection.query('SET statement_timeout = 0', deadline);
       return work((text, values = []) => connection.query({ text, values: [...values] }, deadline));

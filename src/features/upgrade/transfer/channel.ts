@@ -6,7 +6,7 @@ import { deflateRaw, inflateRaw } from 'node:zlib';
 import { UPGRADE_ERRORS } from '../../../errors/features/upgrade.ts';
 import { poll } from '../../../system/deadline.ts';
 import { Refusal } from '../../../system/refusal.ts';
-import { type Instance, within } from '../../copies/instance.ts';
+import { deadlineFor, type Instance } from '../../copies/instance.ts';
 
 const CIPHER = 'aes-256-gcm';
 const NONCE_BYTES = 12;
@@ -32,7 +32,7 @@ export function readKey(local: Instance, oid: number): Promise<Buffer> {
   return local.member.sql({ timeoutMs: 2 * KEY_MS, signal: local.signal }, async (query) => {
     const look = async (): Promise<unknown> =>
       (await query('SELECT lo_get(oid) AS key FROM pg_largeobject_metadata WHERE oid = $1', [oid]))[0]?.['key'];
-    const key = await poll(look, POLL_MS, within(local, KEY_MS));
+    const key = await poll(look, POLL_MS, deadlineFor(local, KEY_MS));
     if (Buffer.isBuffer(key)) return key;
     throw transferFailure(`${local.context.name} did not replay the key within ${KEY_MS / 1000} s`);
   });
