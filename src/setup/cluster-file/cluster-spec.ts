@@ -8,6 +8,7 @@ import type { GroupAccess } from '../../features/admin/roles/groups.ts';
 import type { Workload } from '../../features/admin/tune/propose.ts';
 import type { AdoptSpec } from './adopt-section.ts';
 import type { AptSpec } from './apt-section.ts';
+import type { ClusterFile } from './declarations.ts';
 import type { Recipient } from './secrets-section.ts';
 import type { ExtensionSpec } from './extensions.ts';
 import type { MaintenanceWindow } from './updates-section.ts';
@@ -60,23 +61,8 @@ export interface PostgresSpec {
   readonly pgHba: readonly string[];
 }
 
-export interface ProxySpec {
-  readonly writePort: number;
-  readonly readPort: number;
-  readonly poolPort: number;
-  readonly statsPort: number;
-  readonly healthPort: number;
-  readonly maxClients: number;
-  readonly pgbouncer: Readonly<Record<string, string>>;
-  readonly prefersLocalReads: boolean;
-  readonly maxReadLagMs: number | undefined;
-  readonly connectTimeoutMs: number | undefined;
-  readonly hasGate: boolean;
-  readonly virtualIp: string | undefined;
-  readonly loadBalancer: string | undefined;
-  /** Further names or addresses under which clients reach the proxies. */
-  readonly names: readonly string[];
-}
+/** The `proxy` section. Its hosts are in `ClusterSpec.hosts`, and its health port has been chosen. */
+export type ProxySpec = Omit<ClusterFile['proxy'], 'hosts' | 'healthPort'> & { readonly healthPort: number };
 
 export interface UserSpec {
   readonly name: string;
