@@ -6,7 +6,13 @@ import { limitsUsersAcrossDatabases } from '../../features/routing/pgbouncer/con
 import { type ClusterSpec, hostsWith } from '../cluster-file/cluster-spec.ts';
 import type { LiveCluster } from '../observe/facts.ts';
 import type { Blueprint } from '../render/blueprint.ts';
-import { pooledClients, poolSize, spareConnections, userLimit } from '../render/connection-budget.ts';
+import {
+  pgbouncerSettings,
+  pooledClients,
+  poolSize,
+  spareConnections,
+  userLimit,
+} from '../render/connection-budget.ts';
 import { initialConfig, parametersIn, statedPatch } from '../render/dynamic-config.ts';
 import { OPEN_FILES } from '../render/unit-file.ts';
 import type { Step } from './step.ts';
@@ -56,9 +62,9 @@ function poolsByUser({ users }: ClusterSpec, cluster: LiveCluster | undefined): 
 }
 
 function demandOn(host: string, pools: readonly number[], blueprint: Blueprint): number {
-  const { pgbouncer: settings } = blueprint.spec.proxy;
   const version = blueprint.versions?.get(host)?.get('pgbouncer');
-  const limit = Number(settings['max_user_connections'] ?? userLimit(blueprint, version)) || Infinity;
+  const settings = pgbouncerSettings(blueprint.spec, userLimit(blueprint, version));
+  const limit = Number(settings['max_user_connections']) || Infinity;
   const wanted = poolSize(blueprint.spec) + (Number(settings['reserve_pool_size']) || 0);
   const size = Math.min(wanted, limit, Number(settings['max_db_connections']) || Infinity);
   const perUser = limitsUsersAcrossDatabases(version) ? limit : Infinity;

@@ -11,12 +11,30 @@ const SPARE_MIN = 1_000;
 /** The rest of max_connections stays free for other users and for the write port. */
 const USER_SHARE = 0.8;
 
-export function poolSize({ proxy }: ClusterSpec): number {
-  return Number(proxy.pgbouncer['default_pool_size']) || PGBOUNCER_DEFAULTS.poolSize;
+function defaultLimits({ proxy }: ClusterSpec) {
+  return { default_pool_size: PGBOUNCER_DEFAULTS.poolSize, max_client_conn: proxy.maxClients };
 }
 
-export function pooledClients({ proxy }: ClusterSpec): number {
-  return Number(proxy.pgbouncer['max_client_conn']) || proxy.maxClients;
+/** Setup's limits for PgBouncer, and the settings in `proxy.pgbouncer`, which override them. `perUser` is from `userLimit`. */
+export function pgbouncerSettings(spec: ClusterSpec, perUser?: number): Readonly<Record<string, string | number>> {
+  return {
+    ...defaultLimits(spec),
+    ...(perUser !== undefined && { max_user_connections: perUser }),
+    ...spec.proxy.pgbouncer,
+  };
+}
+
+/** A value of zero, or one that is not a number, cannot size anything, so the default is used instead. */
+function poolLimit(spec: ClusterSpec, name: keyof ReturnType<typeof defaultLimits>): number {
+  return Number(pgbouncerSettings(spec)[name]) || defaultLimits(spec)[name];
+}
+
+export function poolSize(spec: ClusterSpec): number {
+  return poolLimit(spec, 'default_pool_size');
+}
+
+export function pooledClients(spec: ClusterSpec): number {
+  return poolLimit(spec, 'max_client_conn');
 }
 
 /** What a proxy needs beyond its clients. */

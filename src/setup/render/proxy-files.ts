@@ -9,7 +9,7 @@ import { shellFile } from '../../system/shell-file.ts';
 import { type Host, hostsWith, PORTS, type ProxySpec, SYSTEM_ROLES } from '../cluster-file/cluster-spec.ts';
 import { secretLine } from './secrets.ts';
 import { type Blueprint, clientNetworks, runsGate } from './blueprint.ts';
-import { haproxyConnections, userLimit } from './connection-budget.ts';
+import { haproxyConnections, pgbouncerSettings, userLimit } from './connection-budget.ts';
 import { installedAuthQuery, pooledDatabases } from './installed-pool.ts';
 import { PATHS, TLS_DIR, UNITS } from './layout.ts';
 import { GENERATED, type ManagedFile, privateFile, publicFile } from './managed-file.ts';
@@ -95,11 +95,9 @@ function gainsFromTls12({ name }: Host, { spec, versions }: Blueprint): boolean 
 export function pgbouncerFiles(host: Host, blueprint: Blueprint): readonly ManagedFile[] {
   const { spec, secrets } = blueprint;
   const version = blueprint.versions?.get(host.name)?.get('pgbouncer');
-  const perUser = userLimit(blueprint, version);
   const config = pgbouncerConfig({
     scope: spec.name,
     version,
-    maxConnections: spec.proxy.maxClients,
     databases: pooledDatabases(blueprint),
     pauseToleranceMs: spec.pauseToleranceMs,
     upstream: { host: '127.0.0.1', port: spec.proxy.writePort },
@@ -116,8 +114,7 @@ export function pgbouncerFiles(host: Host, blueprint: Blueprint): readonly Manag
       listen_backlog: 4096,
       // The router counts the refused logins in this file.
       logfile: SETUP_POOL_LOG,
-      ...(perUser !== undefined && { max_user_connections: perUser }),
-      ...spec.proxy.pgbouncer,
+      ...pgbouncerSettings(spec, userLimit(blueprint, version)),
     },
   });
   // The method md5 still uses SCRAM for a password that is stored that way.
