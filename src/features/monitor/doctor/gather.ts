@@ -97,7 +97,7 @@ function recordsOf({ reading }: FoundMembers): Pick<Snapshot, 'operations' | 'ev
   return { operations: reading?.operations?.(), events: reading && storedEventsOf([reading.events()]) };
 }
 
-/** Its conditions need etcd and a leader. */
+/** Asks the leader for the status of the client probe. Undefined if etcd shows no leader, because the probe's conditions need one. */
 async function readClientProbe({ members, reading }: FoundMembers, run: Run): Promise<Snapshot['clientProbe']> {
   const leader = members.find(({ name }) => name === reading?.view.leader?.name);
   try {
