@@ -1,5 +1,6 @@
 // The last leader left its PostgreSQL unguarded in maintenance mode, and its agent has not returned. Nothing will stop that server,
 // so a replica may take over only if the server cannot acknowledge another commit.
+import { failed, type Result, succeeded } from '../../../basics/result.ts';
 import { unguardedLeaderOf } from '../../../election/unguarded.ts';
 import { containsName } from '../../../election/sync-set.ts';
 import type { UnguardedMark } from '../../../model/cluster.ts';
@@ -21,19 +22,21 @@ export function markedLastLeader(ctx: Context): Obstacle | undefined {
 }
 
 /** The server's address, or the reason why nothing that it could report would make a takeover safe. */
-export function addressToInspect({ me }: Context, { view, mark }: Obstacle): Upstream | string {
+export function addressToInspect({ me }: Context, { view, mark }: Obstacle): Result<Upstream> {
   const { leader, voters } = view.sync.value;
   if (leader !== mark.name || view.term.value?.name !== mark.name || voters.length === 0)
-    return 'it has no synchronous standby';
-  if (!containsName(voters, me)) return 'only one of its synchronous standbys can check it';
+    return failed('it has no synchronous standby');
+  if (!containsName(voters, me)) return failed('only one of its synchronous standbys can check it');
   const streaming = view.members.find(({ name, data }) => containsName(voters, name) && data.kornak === undefined);
-  if (streaming !== undefined) return `${streaming.name} does not run Kornak and may still acknowledge its commits`;
-  return upstreamOf(mark.connUrl) ?? 'its address was not recorded';
+  if (streaming !== undefined)
+    return failed(`${streaming.name} does not run Kornak and may still acknowledge its commits`);
+  const address = upstreamOf(mark.connUrl);
+  return address === undefined ? failed('its address was not recorded') : succeeded(address);
 }
 
 /** The server that the runtime should keep inspecting, so that the result is fresh when the election ends. */
 export function serverToInspect(ctx: Context): Upstream | undefined {
   const it = ctx.paused ? undefined : markedLastLeader(ctx);
   const address = it && addressToInspect(ctx, it);
-  return typeof address === 'string' ? undefined : address;
+  return address?.kind === 'succeeded' ? address.value : undefined;
 }

@@ -46,9 +46,9 @@ export function awaitUnguarded(ctx: Context): Ruling | undefined {
   const it = markedLastLeader(ctx);
   if (it === undefined) return undefined;
   const address = addressToInspect(ctx, it);
-  if (typeof address === 'string') return refuse(it.mark, address);
+  if (address.kind === 'failed') return refuse(it.mark, address.why);
   const { inspection } = ctx.obs;
-  if (inspection === undefined || inspection.askedMs < it.sinceMs || !sameUpstream(inspection.address, address))
+  if (inspection === undefined || inspection.askedMs < it.sinceMs || !sameUpstream(inspection.address, address.value))
     return checking(it.mark);
   const danger = dangerOf(inspection.server, it.view);
   if (danger !== undefined) return refuse(it.mark, danger);
