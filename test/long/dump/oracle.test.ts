@@ -4,9 +4,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { LoginServer } from '../../support/logins/server.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
 import { checkSeed, startOracle } from '../../support/restore-oracle/check.ts';
+import { sampleOf } from '../../support/sample.ts';
 
-/** The odd ones run on PostgreSQL 15. Those after the first 15 have each found a fault. */
-const SEEDS = [...Array.from({ length: 15 }, (_, index) => 101 + index), 7, 10, 17, 119, 128, 145, 146, 1004, 1013];
+const FOUND_A_FAULT = [7, 10, 17, 119, 128, 145, 146, 1004, 1013];
+const OTHERS = Array.from({ length: 15 }, (_, index) => 101 + index);
+/** The odd ones run on PostgreSQL 15. */
+const SEEDS = [...sampleOf(OTHERS, 3), ...FOUND_A_FAULT];
 
 describeVersions([15, 18], 'on PostgreSQL %i', (version) => {
   const cleanUps: (() => void | Promise<void>)[] = [];

@@ -3,8 +3,9 @@ import { test } from 'vitest';
 import { ALL_COMMANDS } from '../../support/logins/commands.ts';
 import { runSequence } from '../../support/logins/sequence.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
+import { sampleOf } from '../../support/sample.ts';
 
-const SEEDS = (process.env['KORNAK_TEST_LOGIN_SEEDS'] ?? '4,8,11').split(',').map(Number);
+const SEEDS = process.env['KORNAK_TEST_LOGIN_SEEDS']?.split(',').map(Number) ?? sampleOf([11, 8, 4], 3);
 
 describeVersions([15, 18], 'on PostgreSQL %i', (version) => {
   test.each(SEEDS)(

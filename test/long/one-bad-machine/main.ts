@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { PACKAGE_ROOT } from '../../../src/local/paths.ts';
 import { agentAt } from './agents.ts';
 import { describeOutcome, runCell } from './cell.ts';
-import { cellName, cellOf, SAMPLE, tableCells, VICTIMS } from './variations.ts';
+import { cellName, cellOf, SEEDS, tableCells, VICTIMS } from './variations.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -16,7 +16,7 @@ const { values, positionals } = parseArgs({
 });
 const [root] = positionals.map((path) => resolve(path));
 const workers = Number(values.workers);
-const seeds = values.seeds?.split(',').map(Number) ?? SAMPLE;
+const seeds = values.seeds?.split(',').map(Number) ?? SEEDS;
 const table = values.seeds === undefined ? VICTIMS.flatMap((victim) => tableCells(victim)) : [];
 const cells = [...table, ...seeds.map((seed) => cellOf(seed))];
 const waiting = cells.filter((cell) => new RegExp(values.only).test(cellName(cell)));

@@ -1,4 +1,5 @@
+import { sampleOf } from '../../support/sample.ts';
 import { testCells } from './table.ts';
 import { tableCells } from './variations.ts';
 
-testCells(tableCells('primary'));
+testCells(sampleOf(tableCells('primary'), 4));

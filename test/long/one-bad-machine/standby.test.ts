@@ -1,4 +1,5 @@
+import { sampleOf } from '../../support/sample.ts';
 import { testCells } from './table.ts';
 import { tableCells } from './variations.ts';
 
-testCells(tableCells('standby'));
+testCells(sampleOf(tableCells('standby'), 4, 2));

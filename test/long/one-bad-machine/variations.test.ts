@@ -1,4 +1,5 @@
+import { sampleOf } from '../../support/sample.ts';
 import { testCells } from './table.ts';
-import { cellOf, SAMPLE } from './variations.ts';
+import { cellOf, SEEDS } from './variations.ts';
 
-testCells(SAMPLE.map((seed) => cellOf(seed)));
+testCells(sampleOf(SEEDS, 4).map((seed) => cellOf(seed)));

@@ -37,7 +37,7 @@ export function tableCells(victim: Cell['victim']): readonly Cell[] {
 }
 
 /** The first seeds, and later ones that reach a fault of 0.10.0 or a wait for an operator. A new mishap or choice changes their cells. */
-export const SAMPLE = [...Array.from({ length: 20 }, (_, at) => at + 1), 35, 36, 65, 78, 107, 1141];
+export const SEEDS = [...Array.from({ length: 20 }, (_, at) => at + 1), 35, 36, 65, 78, 107, 1141];
 
 export function cellOf(seed: number): Cell {
   const chance = new Chance(seed).fork();

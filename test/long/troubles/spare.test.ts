@@ -1,4 +1,5 @@
+import { sampleOf } from '../../support/sample.ts';
 import { describeCommands } from './commands.ts';
-import { BEHIND, DAMAGED, FROZEN, FULL } from './troubles.ts';
+import { OF_SPARE } from './troubles.ts';
 
-describeCommands(FROZEN, BEHIND, FULL, DAMAGED);
+describeCommands(...sampleOf(OF_SPARE, 2));

@@ -20,7 +20,7 @@ const SILENT =
 const VOLUME = '/var/lib/postgresql';
 
 /** All of its processes stop, but its kernel keeps their connections open. */
-export const FROZEN: Trouble = {
+const FROZEN: Trouble = {
   name: 'the spare is frozen',
   victim: 'spare',
   cause: SILENT,
@@ -33,7 +33,7 @@ const writeWal = (node: Node, mb: number) =>
 let moreWal: NodeJS.Timeout | undefined;
 
 /** It keeps answering the primary, but falls further behind. Operations would rightly wait for a replica that catches up. */
-export const BEHIND: Trouble = {
+const BEHIND: Trouble = {
   name: 'the spare is far behind',
   victim: 'spare',
   cause: /behind|caught up|not replayed|\blag/,
@@ -66,7 +66,7 @@ function checkEvery(node: Node, seconds: number): Promise<string> {
 }
 
 /** A checksum pass has reported the page. */
-export const DAMAGED: Trouble = {
+const DAMAGED: Trouble = {
   name: 'the spare has a damaged page',
   victim: 'spare',
   timing: 'held',
@@ -94,7 +94,7 @@ export const DAMAGED: Trouble = {
 const FILL = `findmnt -n -o SOURCE --mountpoint ${VOLUME} | grep -q ^/dev/loop
   cd ${VOLUME}; for pass in 1 2; do sync -f .; fallocate -l 1T $(mktemp -u filler.XXXXXX) || :; done`;
 
-export const FULL: Trouble = {
+const FULL: Trouble = {
   name: "the spare's disk is full",
   victim: 'spare',
   timing: 'held',
@@ -108,6 +108,8 @@ export const FULL: Trouble = {
     }),
   end: ({ spare }) => spare.run(`rm ${VOLUME}/filler.*`),
 };
+
+export const OF_SPARE = [FROZEN, BEHIND, FULL, DAMAGED];
 
 const onAll = ({ primary, standby, spare }: Roles, act: (node: Node) => Promise<unknown>) =>
   Promise.all([primary, standby, spare].map(act));

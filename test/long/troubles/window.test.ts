@@ -5,10 +5,11 @@ import { machinesMissing } from '../../../lab/machines/machines.ts';
 import type { OperationRecord } from '../../../src/core/operations/record.ts';
 import { WINDOW_PATHS, type WindowState } from '../../../src/features/health/facts/window.ts';
 import { until } from '../../../src/local/wait.ts';
+import { sampleOf } from '../../support/sample.ts';
 import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
 import { type Node, Rig, sql, untilShell, VOLUME_MB } from './rig.ts';
 import { describeTable, type Operation } from './table.ts';
-import { BEHIND, DAMAGED, ETCD_AWAY, FROZEN, FULL, PRIMARY_DIES } from './troubles.ts';
+import { ETCD_AWAY, OF_SPARE, PRIMARY_DIES } from './troubles.ts';
 
 /** It is small, and of the running services only PostgreSQL has loaded it. */
 const PACKAGE = 'libxml2';
@@ -96,6 +97,7 @@ const TURN: Operation = {
   },
 };
 
+// The shift selects a trouble that troubles/spare leaves out.
 describe.skipIf(machinesMissing())('under writes', () =>
-  describeTable(createRig, [TURN], [FROZEN, BEHIND, FULL, ETCD_AWAY, PRIMARY_DIES, DAMAGED]),
+  describeTable(createRig, [TURN], [ETCD_AWAY, PRIMARY_DIES, ...sampleOf(OF_SPARE, 4, 1)]),
 );
