@@ -71,11 +71,6 @@ export class PlainServer {
     return file;
   }
 
-  /** Ends all sessions, as a switchover does. */
-  async restart(): Promise<void> {
-    await this.#asPostgres('pg_ctl', 'restart', '-D', 'data', '-l', 'postgresql.log');
-  }
-
   remove(): Promise<void> {
     return this.#workspace.remove();
   }

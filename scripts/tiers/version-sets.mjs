@@ -10,7 +10,7 @@ const INDEPENDENT = /^(sim|removal|property|postgres)\//;
 const FIXED = [
   // The versions behave differently here.
   [
-    /^(drivers\/(power-loss|statements)|routing\/haproxy(-sessions|-logins|-local-proxy)?|hardware\/damaged-wal|guide\/guide)$/,
+    /^(drivers\/statements|routing\/haproxy(-sessions|-logins|-local-proxy)?|hardware\/damaged-wal|guide\/guide)$/,
     [12, 13],
   ],
   // Debian 13 already has the upgrade's target.
@@ -27,7 +27,7 @@ const FIXED = [
   [/^setup\/small-machine$/, [12]],
   // This one preloads the libfaketime of Debian 12.
   [/^years\//, [12]],
-  // applications/installed has the other set.
+  // applications/installed and drivers/power-loss have the other set.
   [/^applications\/vendure$/, [12]],
   // `npm test` runs these with Debian 12's programs.
   [/\/(contract|integration)$/, [13]],
