@@ -1,4 +1,4 @@
-// Kept backups through the life of a cluster, in a directory and in a bucket.
+// Kept backups through the life of a cluster, in a directory and in a bucket. kept.test.ts also has the newest pgBackRest.
 import { describe, expect, test } from 'vitest';
 import { backupSettings } from '../../../lab/backup/repository.ts';
 import { REPOSITORY_NAMES } from '../../../src/config/features/backup.ts';
@@ -6,9 +6,7 @@ import {
   backupJson,
   backupsReady,
   backupStatus,
-  HAS_NEWEST_PGBACKREST,
   HAS_PGBACKREST,
-  NEWEST_PGBACKREST,
   repositoryFiles,
   useSmallSegments,
 } from '../../support/backups.ts';
@@ -60,14 +58,14 @@ async function rebuilt(backup: object): Promise<TestMember> {
   return cluster.healthy();
 }
 
-const isSkipped = !HAS_PGBACKREST || !HAS_NEWEST_PGBACKREST || !hasServer('minio') || lacksVersion(13, 14);
+const isSkipped = !HAS_PGBACKREST || !hasServer('minio') || lacksVersion(13, 14);
 
-describe.skipIf(isSkipped).each(['pgbackrest', NEWEST_PGBACKREST])('with %s', { timeout: 900_000 }, (program) => {
-  test('a backup from timeline 3 restores after two failovers, a restore, a major upgrade and a rebuild', async () => {
+describe.skipIf(isSkipped)('a kept backup', { timeout: 900_000 }, () => {
+  test('from timeline 3 restores after two failovers, a restore, a major upgrade and a rebuild', async () => {
     const { s3 } = await startMinio();
     const cluster = await clusterOn(13, { members: ['a', 'b'], dcs: { synchronous_mode: true, kornak: {} } });
     const second = { repository: { s3 }, schedule: OFF, retention: ORDINARY };
-    const backup = await backupSettings(cluster, { program, retention: ORDINARY, second });
+    const backup = await backupSettings(cluster, { retention: ORDINARY, second });
     for (const member of cluster.members) await member.edit({ kornak: { backup } });
     await useSmallSegments(cluster);
     const [first] = await startMembers(cluster);

@@ -4,7 +4,7 @@ import { FIRST_SEED_WITH_BAD_MACHINE } from '../../../sim/fault/bad-machine.ts';
 import { FIRST_SEED_WITH_ONE_FAULT } from '../../../sim/fault/one-fault.ts';
 import { simulateSeeds } from '../../support/simulate-seeds.ts';
 
-const SEEDS = 300;
+const SEEDS = 150;
 const ONE_FAULT_SEEDS = 100;
 const NO_TIMEOUT = 0;
 

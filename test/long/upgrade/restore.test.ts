@@ -7,21 +7,10 @@ import { until } from '../../support/kornak-cluster.ts';
 import { ctl, now, orderCount, restore, scratchDirectory, withBaseBackup } from '../../support/restores.ts';
 import { BUILD_TIMEOUT_MS, buildRelease, historyHasRelease, PREVIOUS_RELEASE } from './released-checkout.ts';
 
-test
-  .skipIf(!historyHasRelease('0.2.0'))
-  .each([
-    '0.2.0',
-    '0.4.0',
-    '0.5.0',
-    '0.6.0',
-    '0.7.0',
-    '0.8.0',
-    '0.9.0',
-    '0.10.0',
-    '0.11.0',
-    '0.12.0',
-    '0.13.0',
-  ] as const)(
+/** 0.7.0 and 0.8.0 stored a restore as 0.9.0 did, and 0.10.0 and 0.11.0 as 0.12.0 did. */
+const RELEASES = ['0.2.0', '0.4.0', '0.5.0', '0.6.0', '0.9.0', '0.12.0', '0.13.0'] as const;
+
+test.skipIf(!historyHasRelease('0.2.0')).each(RELEASES)(
   'a restore that %s left with a stopped cluster can be completed and undone',
   { timeout: BUILD_TIMEOUT_MS + 300_000 },
   async (version) => {
