@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { catchMutants } from './sim-mutants.mjs';
 import { atRest, build, load, pool } from './sim-pool.mjs';
+import { sampleOf } from './tiers/sample.mjs';
 
 const root = resolve(import.meta.dirname, '..');
 const PROGRESS_SEEDS = 50;
@@ -15,6 +16,7 @@ const USAGE = `usage: npm run sim -- [OPTION...]
   --mutant NAME          remove that safety mechanism; with --seed, --control keeps it and only uses the mutant's options
   --options-of NAME      with --seeds, only use that mutant's options
   --mutants [NAME]       remove each safety mechanism, and run seeds until one catches it; --remember saves those seeds
+  --sample               with --mutants, take only this release's third of them
   --soak [--hours H]     simulate that many hours, and record them in a ledger
   --json                 print machine-readable output
   --help                 print this text`;
@@ -79,8 +81,9 @@ function argumentProblem(args, value, mutants) {
 
 async function runMutants(args, value, mutants) {
   const only = value('--mutants');
-  const isMeant = ({ name }) => only === undefined || name === only;
-  const rows = await catchMutants(mutants.filter(isMeant), { remembers: args.includes('--remember') });
+  const named = mutants.filter(({ name }) => only === undefined || name === only);
+  const selected = only === undefined && args.includes('--sample') ? sampleOf(named, 3) : named;
+  const rows = await catchMutants(selected, { remembers: args.includes('--remember') });
   const proven = rows.filter(({ control }) => control === 'clean').length;
   console.log(args.includes('--json') ? JSON.stringify(rows) : `${proven} of ${rows.length} mutants caught`);
   return proven === rows.length;

@@ -21,7 +21,7 @@ function testFiles() {
  * These seeds give a variety of faults, and a job that has failed meets the same ones again.
  */
 const PROGRAMS = [
-  onBuild(node('sim/mutants', 'scripts/sim.mjs', '--mutants')),
+  onBuild(node('sim/mutants', 'scripts/sim.mjs', '--mutants', '--sample')),
   onBuild(node('removal/safety', 'scripts/without-safety.mjs')),
   longRun(vitest('sim/determinism', '--project', 'seeds', 'determinism')),
   longRun(vitest('property/long', '--project', 'property')),

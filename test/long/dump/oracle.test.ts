@@ -1,10 +1,10 @@
 // A whole restore, a staging copy, an import and one table are as good as pg_restore's copy of a generated database.
 // Repeat a failure with `npm run restore-oracle -- --seed N --versions V`.
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { sampleOf } from '../../../scripts/tiers/sample.mjs';
 import type { LoginServer } from '../../support/logins/server.ts';
 import { describeVersions } from '../../support/postgres-versions.ts';
 import { checkSeed, startOracle } from '../../support/restore-oracle/check.ts';
-import { sampleOf } from '../../support/sample.ts';
 
 const FOUND_A_FAULT = [7, 10, 17, 119, 128, 145, 146, 1004, 1013];
 const OTHERS = Array.from({ length: 15 }, (_, index) => 101 + index);

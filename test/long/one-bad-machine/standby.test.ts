@@ -1,4 +1,4 @@
-import { sampleOf } from '../../support/sample.ts';
+import { sampleOf } from '../../../scripts/tiers/sample.mjs';
 import { testCells } from './table.ts';
 import { tableCells } from './variations.ts';
 

@@ -1,4 +1,4 @@
-import { sampleOf } from '../../support/sample.ts';
+import { sampleOf } from '../../../scripts/tiers/sample.mjs';
 import { describeCommands } from './commands.ts';
 import { OF_SPARE } from './troubles.ts';
 

@@ -1,11 +1,11 @@
 // The table's row for the maintenance window, which needs systemd and apt. Only the untroubled standby has a package to update.
 import { describe, expect } from 'vitest';
+import { sampleOf } from '../../../scripts/tiers/sample.mjs';
 import { REPOSITORY } from '../../../lab/machines/machine.ts';
 import { machinesMissing } from '../../../lab/machines/machines.ts';
 import type { OperationRecord } from '../../../src/core/operations/record.ts';
 import { WINDOW_PATHS, type WindowState } from '../../../src/features/health/facts/window.ts';
 import { until } from '../../../src/local/wait.ts';
-import { sampleOf } from '../../support/sample.ts';
 import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
 import { type Node, Rig, sql, untilShell, VOLUME_MB } from './rig.ts';
 import { describeTable, type Operation } from './table.ts';
