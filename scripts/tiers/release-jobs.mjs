@@ -1,6 +1,6 @@
 /**
- * The long jobs that decide a release, together with `npm test -- --all`. Each name includes its set of programs.
- * The check must stay within 90 minutes on a slow machine with two cores, so a new job here usually replaces another.
+ * The long jobs that decide a release however long they take, together with `npm test -- --all` and the jobs of up to a minute.
+ * Each name includes its set of programs. docs/develop/releasing.md gives the check's duration.
  */
 export const RELEASE_JOBS = [
   // The guide, an import, a restore and a real application.
@@ -9,7 +9,8 @@ export const RELEASE_JOBS = [
   'debian-13/restore/right-data',
   'applications/vendure',
   // The previous release: its interfaces, its agents beside this one, and what it stored and installed.
-  'debian-13/upgrade/installed-0.13.0',
+  'debian-13/upgrade/installed-previous',
+  'upgrade/recorded-hosts',
   'debian-13/upgrade/rolling-upgrade',
   'upgrade/mixed-backups',
   'debian-13/upgrade/commands',
@@ -31,4 +32,8 @@ export const RELEASE_JOBS = [
   'debian-13/sync/crashes',
   'sync/unchecked-wal',
   'debian-13/sync/strict-last-standby',
+  // Quorum mode, which is setup's default for three nodes.
+  'debian-13/setup/quorum-mode',
+  'debian-13/sync/double-failure',
+  'sync/failing-voters',
 ];

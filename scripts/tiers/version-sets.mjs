@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 const PREFIX = 'debian-13/';
 
 /** These jobs do not test those programs. */
-const INDEPENDENT = /^(sim|removal|property|postgres)\//;
+const INDEPENDENT = /^(sim|removal|property|postgres)\/|^upgrade\/recorded-hosts$/;
 
 /** The jobs whose sets are not chosen by their name's hash. */
 const FIXED = [
@@ -16,13 +16,13 @@ const FIXED = [
   // Debian 13 already has the upgrade's target.
   [/^setup\/(major|debian)-upgrade$/, [12]],
   // These take programs from fixed paths, or install packages that are made for Debian 12.
-  [/^(interfaces\/clients|hardware\/watchdog|import\/installed|upgrade\/older-setup)$|^packaging\/(?!systemd$)/, [12]],
+  [/^(interfaces\/clients|hardware\/watchdog|import\/installed)$|^packaging\/(?!systemd$)/, [12]],
   // These install updates of Debian 12's packages.
   [/^setup\/(package-updates|window)$|^troubles\/window$/, [12]],
   // These always boot Debian 13.
   [/^(disasters\/emptied-bucket|setup\/ubuntu)$/, [13]],
   // The release check updates the last release's hosts on the newer Debian.
-  [/^upgrade\/installed-0\.(9|10|11|12|13)\.0$/, [13]],
+  [/^upgrade\/installed-previous$/, [13]],
   // The guest boots the kernel of Debian 12.
   [/^setup\/small-machine$/, [12]],
   // This one preloads the libfaketime of Debian 12.

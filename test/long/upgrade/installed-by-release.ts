@@ -45,15 +45,9 @@ export async function installedByRelease(
   const client = lab.client(await lab.apply(file));
   await client.startWriting();
   await expectVersion(version);
-  let isTooOld = version !== PREVIOUS_RELEASE;
+  const isTooOld = version !== PREVIOUS_RELEASE;
   if (isTooOld) await installRelease(lab, PREVIOUS_RELEASE, [lab.operator]);
   else await lab.operator.run(`dpkg -i ${LAB_PACKAGE}`);
-  const prepareUpdate = async (): Promise<void> => {
-    if (!isTooOld) return;
-    await updateToPrevious(lab);
-    await lab.operator.run(`dpkg -i ${LAB_PACKAGE}`);
-    isTooOld = false;
-  };
   const expectNoChange = async () =>
     expect(await lab.plan(file)).toMatchObject({
       code: 0,
@@ -64,13 +58,14 @@ export async function installedByRelease(
     client,
     onAll,
     expectNoChange,
-    /** Gives the nodes at least the previous release, and the operator this version. */
-    prepareUpdate,
     expectUpdated: () => expectVersion(ownVersion()),
     /** The pid and start time of each node's PostgreSQL. */
     postmasters: () => onAll(POSTMASTER),
     async update(): Promise<void> {
-      await prepareUpdate();
+      if (isTooOld) {
+        await updateToPrevious(lab);
+        await lab.operator.run(`dpkg -i ${LAB_PACKAGE}`);
+      }
       await lab.operator.run(`kornakctl setup update cluster.yml --force --package ${LAB_PACKAGE}`);
       await expectVersion(ownVersion());
     },
