@@ -5,7 +5,7 @@ import { ownVersion } from '../../../src/client/own-version.ts';
 import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
 import { installRelease } from '../disasters/install-release.ts';
 import { expectAllRows } from '../disasters/lost-machines.ts';
-import { BUILD_TIMEOUT_MS, historyHasRelease } from '../upgrade/released-checkout.ts';
+import { BUILD_TIMEOUT_MS, historyHasRelease, PREVIOUS_RELEASE } from '../upgrade/released-checkout.ts';
 
 const NODES = [1, 2];
 const FILE = clusterFile(NODES, 'etcd: {hosts: [pg1]}');
@@ -25,7 +25,7 @@ test.skipIf(machinesMissing() ?? !historyHasRelease('0.2.0'))(
       const { stderr } = await lab.operator.try(
         `kornakctl setup ${command} cluster.yml --force --package ${LAB_PACKAGE}`,
       );
-      expect(stderr).toMatch(/KN0891.*pg1.*pg2.*\n.*install 0\.12\.0 first/);
+      expect(stderr).toMatch(new RegExp(`KN0891.*pg1.*pg2.*\\n.*install ${PREVIOUS_RELEASE} first`));
     }
     await client.acknowledges();
 
