@@ -12,7 +12,7 @@ permissions:
 jobs:
   release:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 300
     container:
       image: node:20-bookworm
       # As in test.yml. The lab's images in /var/tmp are overlay layers, so they need a volume too.

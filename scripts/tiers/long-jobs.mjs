@@ -1,6 +1,7 @@
 // The jobs of `npm run test:long`: every test file under test/long, and the programs listed here.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { readLastPasses } from './last-passes.mjs';
 import { RELEASE_JOBS } from './release-jobs.mjs';
 import { onBuild, program, root, vitest, withPath } from './step.mjs';
 import { withVersionSets } from './version-sets.mjs';
@@ -63,13 +64,22 @@ export function longJobs(debian) {
     .flatMap((job) => withVersionSets(job, debian));
 }
 
-/** Fails if a job is missing, so that renaming a test cannot take it out of the check. */
+const SHORT_SECONDS_MAX = 60;
+
+/** The names of the release check's long jobs: the listed ones, and those whose last pass took up to a minute. */
+export function releaseJobNames() {
+  const seconds = new Map(readLastPasses().map((entry) => [entry.job, entry.seconds]));
+  const short = longJobs().filter(({ name }) => seconds.get(name) <= SHORT_SECONDS_MAX);
+  return new Set([...RELEASE_JOBS, ...short.map(({ name }) => name)]);
+}
+
+/** Fails if a listed job is missing, so that renaming a test cannot take it out of the check. */
 export function releaseJobs() {
   const jobs = longJobs();
   const missing = RELEASE_JOBS.filter((name) => !jobs.some((job) => job.name === name));
   if (missing.length > 0)
     throw new Error(`no job is named ${missing.join(', ')}; correct scripts/tiers/release-jobs.mjs`);
-  return [NPM_TEST, ...RELEASE_JOBS.map((name) => jobs.find((job) => job.name === name))];
+  return [NPM_TEST, ...[...releaseJobNames()].map((name) => jobs.find((job) => job.name === name))];
 }
 
 /** Every name under which a result can be recorded. */

@@ -2,7 +2,7 @@
 import { git, hasCodeOfHead, isAncestor, isInHistory, perCommit } from './checkout.mjs';
 import { codeText, failureText, isFixedIn, isViolation, openViolations, violationText } from './failures.mjs';
 import { byStart } from './last-passes.mjs';
-import { RELEASE_JOBS } from './release-jobs.mjs';
+import { releaseJobNames } from './long-jobs.mjs';
 import { compactNames, printList } from './summary.mjs';
 import { nameWithoutSet } from './version-sets.mjs';
 
@@ -83,7 +83,8 @@ function minutesOf(entries) {
 /** Returns true if every job has passed, and no violation blocks a release. */
 export function printStatus(statuses, since) {
   const isComplete = printResults(statuses);
-  const others = statuses.filter(({ job }) => !RELEASE_JOBS.includes(job.name));
+  const checked = releaseJobNames();
+  const others = statuses.filter(({ job }) => !checked.has(job.name));
   const period = since === undefined ? `On ${shortHash('HEAD')}` : `Since ${shortHash(since)}`;
   console.log(`${period}: ${countsText(statuses)}`);
   if (others.length > 0 && others.length < statuses.length)

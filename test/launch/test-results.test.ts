@@ -43,7 +43,8 @@ beforeEach(() => {
 describe('the ledger', () => {
   test('does not count a skip as a pass, and --since continues with that job', () => {
     expect(long(['sample'], { ...PASSING, [B]: [3, 0, 1] }).status).toBe(1);
-    expect(closing(status())).toEqual({ status: 1, last: `On ${head()}: 1 of 2 jobs passed, 1 skipped` });
+    const counts = expect.stringContaining(`On ${head()}: 1 of 2 jobs passed, 1 skipped\n`) as string;
+    expect(status()).toMatchObject({ status: 1, stdout: counts });
     appendFileSync(ledgerFile(), '\n{"version":1,"jo');
     const rest = long(['sample', '--since', 'HEAD'], PASSING);
     expect([rest.status, started(rest)]).toEqual([0, ['sample/b']]);
@@ -190,12 +191,24 @@ describe('the record of last passes', () => {
   test('tells a new clone what has passed since a release', () => {
     const release = head();
     commit('later');
-    writeRecord(['postgres/two', 1, 1], ['sample/a', 1, 1]);
+    writeRecord(['postgres/two', 1, 1], ['sample/a', 1, 61]);
     commit('latest');
     expect(long([...JOBS, '--status', '--since', release]).stdout).toContain(`Not passed:
   sample/ b
 Since ${release}: 2 of 3 jobs passed, 1 not run
 Outside the release check: 1 of 2 jobs passed, 1 not run\n`);
+  });
+
+  test('adds the jobs whose last pass took up to a minute to the release check', () => {
+    writeRecord(
+      ['sim/one', 1, 5],
+      ['postgres/two', 1, 900],
+      ['sim/short', 1, 60],
+      ['sim/slower', 1, 5],
+      ['sim/slower', 2, 61],
+    );
+    for (const name of ['short', 'slower', 'new']) commit(`test/long/sim/${name}.test.ts`);
+    expect(run('long.mjs', ['--release', '--list'], {}).stdout).toBe('npm-test\nsim/one\npostgres/two\nsim/short\n');
   });
 
   test('is not overwritten if it has another version', () => {
