@@ -76,9 +76,9 @@ describe('npm run test:long', () => {
     for (let number = 1; number <= 9; number += 1) scratch.write(`test/long/sync/old${number}.test.ts`, '');
     const before = list('/old');
     expect(before).toHaveLength(9);
-    scratch.write('test/long/drivers/power-loss.test.ts', '');
+    scratch.write('test/long/drivers/statements.test.ts', '');
     expect(list('/old')).toEqual(before);
-    expect(list('power-loss')).toEqual(['drivers/power-loss', 'debian-13/drivers/power-loss']);
+    expect(list('statements')).toEqual(['drivers/statements', 'debian-13/drivers/statements']);
   });
 
   test("runs a job with Debian 13's programs only if its name says so", () => {
