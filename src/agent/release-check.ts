@@ -1,4 +1,4 @@
-// Kornak runs beside the previous release and beside Patroni. This refuses the members that are recognizably older.
+// Kornak runs beside the previous release and beside Patroni. This refuses the members that are older.
 import { type ApiClientOptions, withPath } from '../api/client.ts';
 import type { Member } from '../core/model/cluster.ts';
 import { AGENT_ERRORS } from '../errors/agent.ts';
@@ -21,8 +21,6 @@ interface ReleaseCheck {
 const LIVENESS_MS = 3_000;
 /** An updated agent answers requests shortly before it replaces the key of its predecessor. */
 const REPLACED_WITHIN_MS = 5_000;
-/** Up to 0.12, a member key names no release. Only 0.8 and older can be recognized, because they lack this capability. */
-const CAPABILITY_SINCE_0_9 = 'keeps-backups';
 
 /** Only warns if PostgreSQL is running here: without an agent, the guard would kill a primary. */
 export async function refuseOldMembers(others: readonly OtherMember[], check: ReleaseCheck): Promise<void> {
@@ -38,8 +36,9 @@ export async function refuseOldMembers(others: readonly OtherMember[], check: Re
   if (confirmed.length > 0) throw new Refusal(problemWith(confirmed));
 }
 
-function isOld({ data }: OtherMember): boolean {
-  return data.kornak?.can.includes(CAPABILITY_SINCE_0_9) === false;
+/** Kornak has published its release since 0.13.0. Patroni's key has no `kornak` field. */
+function isOld({ data: { kornak } }: OtherMember): boolean {
+  return kornak !== undefined && kornak.release === undefined;
 }
 
 function problemWith(members: readonly OtherMember[]): Problem {

@@ -24,7 +24,7 @@ test('an agent keeps its running primary with a warning, but starts no server un
   onTestFinished(() => void old.close());
   await once(old, 'listening');
   const apiUrl = `http://127.0.0.1:${(old.address() as AddressInfo).port}/patroni`;
-  const { kornak } = JSON.parse(storedBy('0.8.0').member);
+  const { kornak } = JSON.parse(storedBy('0.12.0').member);
   const key = { api_url: apiUrl, state: 'stopped', kornak: { protocol: 1, can: kornak.can } };
   const etcdctl = ['etcdctl', `--endpoints=${cluster.etcd.endpoints[0]}`];
   await runChecked([...etcdctl, 'put', cluster.keyPath('members/old'), JSON.stringify(key)]);

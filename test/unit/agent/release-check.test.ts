@@ -26,7 +26,7 @@ async function startBeside(member: OtherMember, { isPostgresRunning = false, lat
   return log.mock.calls;
 }
 
-test.each(['0.5.0', '0.8.0'] as const)('an agent refuses to start beside %s', async (version) => {
+test.each(['0.5.0', '0.9.0', '0.12.0'] as const)('an agent refuses to start beside %s', async (version) => {
   await expect(startBeside(await running(storedBy(version).member))).rejects.toMatchObject({
     problem: { ...TOO_OLD, message: expect.stringContaining('pg2') },
   });
