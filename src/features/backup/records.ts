@@ -43,11 +43,7 @@ interface Records {
   /** The operation of which a replica runs a part. The replica stops when this is gone, or `member` is not the leader. */
   readonly operation: { readonly kind: string; readonly member: string; readonly task: string };
   /** Has a lease, so a member that runs no backup feature has none. */
-  readonly [member: `members/${string}`]: {
-    readonly problem: Problem | null;
-    /** Without it, the previous release does not use `wanted/NAME`. */
-    readonly answers_wanted?: true;
-  };
+  readonly [member: `members/${string}`]: { readonly problem: Problem | null };
   /** WAL that the primary asks of a replica whose REST API refuses it. The replica replaces `files` with its answer. */
   readonly [member: `wanted/${string}`]: {
     readonly files?: readonly string[];

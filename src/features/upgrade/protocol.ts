@@ -83,8 +83,7 @@ export const MEMBER_STEP = z.discriminatedUnion('step', [
   }),
   STEP.extend({ step: z.literal('replay'), lsn: z.string() }),
   STEP.extend({ step: z.literal('hold'), checkpoint: CHECKPOINT }),
-  // The previous release reads `manifest_version`.
-  STEP.extend({ step: z.literal('link'), origin_limit: z.int().optional(), manifest_version: z.int().optional() }),
+  STEP.extend({ step: z.literal('link'), origin_limit: z.int().optional() }),
   STEP.extend({ step: z.literal('finish') }),
 ]);
 export type MemberStep = z.infer<typeof MEMBER_STEP>;

@@ -141,8 +141,6 @@ export class DiskHelper {
       ...SMALL_MALLOC,
       UV_THREADPOOL_SIZE: THREADS,
       NODE_OPTIONS: '',
-      // After a downgrade, the previous release's program starts its serial thread only with this.
-      SERIAL_CHANNEL: 'on',
     };
     const args = [...SMALL_NODE, this.#program];
     const child = spawned(

@@ -42,7 +42,7 @@ describe('filling a gap', () => {
   test('asks a replica until it has no more, and then never again', async () => {
     const pg1 = new ScriptedMember();
     const lacking = new Map<string, ReadonlySet<string>>();
-    await putRecord(pg1.setup.context.keys, 'members/pg2', { problem: null, answers_wanted: true });
+    await putRecord(pg1.setup.context.keys, 'members/pg2', { problem: null });
     const answers = [MISSING.slice(0, 1), MISSING.slice(1, 2), []].map(supplies);
     pg1.reply = () => answers.shift() ?? { kind: 'answered', status: 403, body: '' };
     expect(await fill(pg1.setup, FACTS, MISSING, lacking)).toEqual({ filled: MISSING.slice(0, 2), unanswered: [] });

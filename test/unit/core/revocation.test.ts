@@ -708,10 +708,12 @@ describe('the leader', () => {
     expect(leading({}, besidePatroni).plan.verdict).toEqual({ kind: 'renew' });
   });
 
-  test('publishes synchronous_commit and its support for revocation', () => {
-    const told = leading().plan.publish?.kornak;
-    expect(told?.synchronousCommit).toBe('on');
-    expect(told?.can).toContain('revoke');
+  test('publishes synchronous_commit', () => {
+    expect(leading().plan.publish?.kornak?.synchronousCommit).toBe('on');
+  });
+
+  test('publishes the capabilities that 0.13.0 tests for', () => {
+    expect(leading().plan.publish?.kornak?.can).toEqual(expect.arrayContaining(['keeps-backups', 'require-standby']));
   });
 
   test('announces in its heartbeat that it leads', () => {

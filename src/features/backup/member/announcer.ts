@@ -57,7 +57,7 @@ export class Announcer {
     await putRecord(keys, `members/${name}`, undefined);
     const key = await keys.hold(
       `members/${name}`,
-      { version: RECORD_VERSION, problem: problem ?? null, answers_wanted: true },
+      { version: RECORD_VERSION, problem: problem ?? null },
       MEMBER_TTL_MS,
     );
     this.#announced = key && { code, key };

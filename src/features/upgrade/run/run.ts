@@ -267,7 +267,7 @@ export class Run {
 
   /** A failure on every replica is better rolled back than repaired by cloning them all. */
   async #linkReplicas(): Promise<void> {
-    const step = { step: 'link', id: this.#id, origin_limit: this.#originLimit, manifest_version: 2 } as const;
+    const step = { step: 'link', id: this.#id, origin_limit: this.#originLimit } as const;
     const limitMs = REPLICA_MS + 2 * this.#pgUpgradeMs + 5 * transferMs(this.#parts.facts);
     await this.#onReplicas(this.#named('link'), (name) => askMember(this.#old, name, step, limitMs));
     if (this.#named('link').length > 0) return;

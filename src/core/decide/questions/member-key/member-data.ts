@@ -22,32 +22,10 @@ import { uncheckedReportOf, walReportOf } from '../wal/wal-state.ts';
 import { crashEndOf, slotReportOf } from './slot-report.ts';
 
 /**
- * The protocol version and features that this member announces to the others. This release takes all but the last for granted in
- * every Kornak member, but the previous release tests for them. A starting agent also refuses a member that lacks `keeps-backups`.
+ * The protocol version and the capabilities that this member announces to the others. Only 0.13.0 reads `keeps-backups`: its agent
+ * does not start beside a member that lacks it.
  */
-const CAPABILITIES = {
-  protocol: 1,
-  can: [
-    'pledge',
-    'guard',
-    'promise',
-    'revoke',
-    'restore',
-    'stop',
-    'upgrade',
-    'handover',
-    'cluster-switch',
-    'fitness',
-    'stops-workers',
-    'damage',
-    'slots',
-    'async-candidate',
-    'successor_check',
-    'prepare',
-    'keeps-backups',
-    REQUIRE_STANDBY_CAPABILITY,
-  ],
-} as const;
+const CAPABILITIES = { protocol: 1, can: ['keeps-backups', REQUIRE_STANDBY_CAPABILITY] } as const;
 
 function stateOf(ctx: Context): MemberState {
   // Never `stopped`: other members would conclude that it cannot accept writes.
