@@ -102,7 +102,7 @@ export const PLAIN_HOST = {
 
 const inDays = (days: number): string => new Date(NOW_MS + days * 86_400_000).toISOString();
 const urlOf = (name: string): string => `https://${name}:8008/patroni`;
-const API = { listen: ':8008', is_authenticated: true, is_restricted: true, is_tls: true, verifies_peers: true };
+const API = { listen: ':8008', is_authenticated: true, has_default_access: false, is_tls: true, verifies_peers: true };
 const LISTING = { repository: '', stanza: '', encrypted: false, backups: [], restorable: [], gaps: [] };
 const disk = (freeGb: number): DiskFacts => ({
   path: '/data',
@@ -636,7 +636,6 @@ export const CAUSES: Readonly<Record<ConditionName, Change>> = {
   channel_failing: { more: { failingChannels: [{ id: 'c', name: 'slack', since: inDays(-1), error: 'HTTP 404' }] } },
   known_fault: inspection({ known_faults: ['PgBouncer 1.23.0 can crash after a reload (fixed in 1.23.1)'] }),
   support_ended: inspection({ platform: { distribution: 'debian 11', node_version: '20.19.0' } }),
-  api_exposed: inspection({ api: { ...API, is_authenticated: false, is_restricted: false } }),
   api_admits_hosts: inspection({ api: { ...API, is_authenticated: false, has_default_access: true } }),
   etcd_open: {
     more: { etcd: { has_quorum: true, member_count: 3, alarms: [], endpoints: [], open_urls: ['http://a:2379'] } },

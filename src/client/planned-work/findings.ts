@@ -50,7 +50,6 @@ export const STOPPED_WORK: Readonly<Record<string, Caution | 'none'>> = {
   keepalived_stopped: 'drill',
   checks_incomplete: 'drill',
   // Who may log in has no bearing on a failover.
-  api_exposed: 'none',
   hba_trust: 'none',
   // It is the same on every member.
   sequence_limit_imminent: 'none',

@@ -273,7 +273,7 @@ describe('a fix that runs SQL', () => {
       agent_version: '1',
       config_file: '',
       superuser,
-      api: { listen: '', is_authenticated: true, is_restricted: true, is_tls: false, verifies_peers: false },
+      api: { listen: '', is_authenticated: true, has_default_access: false, is_tls: false, verifies_peers: false },
       hba: null,
       other_services: [],
       has_setup_etcd: false,

@@ -13,18 +13,18 @@ import { bySetup, ctl } from '../fixes.ts';
 import { inspected, type Snapshot, startupOf } from '../snapshot.ts';
 import { topologyOf } from '../topology.ts';
 
-const OPEN_API = {
-  about: 'cluster',
-  ids: ['api-unauthenticated'],
-  quiet: 'advice',
-  hint: 'set restapi.authentication with the same username and password in the file of every member, and reload them',
-} as const;
 const FIND_HBA_LINES = 'correct the lines that "kornakctl doctor" names, before PostgreSQL restarts';
 const RESTORE_FILES = "Let setup restore the members' files.";
 
 export const SECURITY_CONDITIONS = {
-  api_exposed: { ...OPEN_API, title: 'REST API open to the network', severity: 'critical', detect: openApi(false) },
-  api_unauthenticated: { ...OPEN_API, title: 'REST API without a login', severity: 'warning', detect: openApi(true) },
+  api_unauthenticated: {
+    title: 'REST API without a login',
+    severity: 'warning',
+    about: 'cluster',
+    quiet: 'advice',
+    hint: 'set restapi.authentication with the same username and password in the file of every member, and reload them',
+    detect: wholeCluster(withoutLogin),
+  },
   api_admits_hosts: {
     title: "REST API open to the members' hosts",
     severity: 'warning',
@@ -170,19 +170,16 @@ export const SECURITY_CONDITIONS = {
   },
 } satisfies Conditions;
 
-function openApi(isRestricted: boolean): Condition['detect'] {
-  return wholeCluster((snapshot) => {
-    const open = inspected(snapshot).filter(
-      ({ api }) => !api.is_authenticated && api.is_restricted === isRestricted && api.has_default_access !== true,
-    );
-    if (open.length === 0) return [];
-    const summary = `the REST API of ${open.map(({ name }) => name).join(', ')} needs no authentication, so whoever reaches it can run commands as postgres`;
-    const evidence = open.map(
-      ({ name, api, config_file: file }) =>
-        `${name} listens on ${api.listen}; ${file} has neither restapi.authentication nor restapi.verify_client`,
-    );
-    return [{ summary, evidence, commands: [ctl('reload', snapshot.cluster)], ...bySetup(snapshot, RESTORE_FILES) }];
-  });
+/** The members whose only protection is an allowlist. */
+function withoutLogin(snapshot: Snapshot): readonly Symptom[] {
+  const open = inspected(snapshot).filter(({ api }) => !api.is_authenticated && !api.has_default_access);
+  if (open.length === 0) return [];
+  const summary = `the REST API of ${open.map(({ name }) => name).join(', ')} needs no authentication, so whoever reaches it can run commands as postgres`;
+  const evidence = open.map(
+    ({ name, api, config_file: file }) =>
+      `${name} listens on ${api.listen}; ${file} has neither restapi.authentication nor restapi.verify_client`,
+  );
+  return [{ summary, evidence, commands: [ctl('reload', snapshot.cluster)], ...bySetup(snapshot, RESTORE_FILES) }];
 }
 
 /** The agents decide this from the same fingerprints. */
@@ -191,7 +188,7 @@ function hostsAdmitted(snapshot: Snapshot): readonly Symptom[] {
   const fingerprints = new Map(keys.map(({ name, data }) => [name, fingerprintOf(data)]));
   const logins = [...new Set(fingerprints.values())];
   const open = inspected(snapshot).filter(
-    ({ api }) => api.has_default_access === true && (!api.is_authenticated || logins.length > 1),
+    ({ api }) => api.has_default_access && (!api.is_authenticated || logins.length > 1),
   );
   if (open.length === 0) return [];
   const summary = `the REST API of ${open.map(({ name }) => name).join(', ')} admits every account on the members' hosts, because the members have no common login`;

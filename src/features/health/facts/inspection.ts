@@ -31,10 +31,10 @@ const API_PROTECTION = z.object({
   listen: z.string(),
   /** Changes need a password or a client certificate. */
   is_authenticated: z.boolean(),
-  /** It listens on a loopback address, or admits only some addresses without a login. */
-  is_restricted: z.boolean(),
+  /** It listens on a loopback address, or admits only some addresses without a login. Only 0.13.0 reads it, and requires it. */
+  is_restricted: z.boolean().optional(),
   /** Its file has no protection of its own, so it admits the members' hosts while they lack a common login. */
-  has_default_access: z.boolean().optional(),
+  has_default_access: z.boolean(),
   is_tls: z.boolean(),
   verifies_peers: z.boolean(),
 });
