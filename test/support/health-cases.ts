@@ -110,7 +110,7 @@ const disk = (freeGb: number): DiskFacts => ({
   total_bytes: 100 * GB,
   free_bytes: freeGb * GB,
 });
-const wal = (maxGb: number) => ({ max_bytes: maxGb * GB, size_bytes: GB, segment_bytes: 2 ** 24 });
+const wal = (maxGb: number) => ({ max_bytes: maxGb * GB, min_bytes: 0, size_bytes: GB, segment_bytes: 2 ** 24 });
 const backupAt = (days: number) => ({ label: 'F', finished_at: inDays(days) }) as BackupEntry;
 
 function measured(name: string, change: MemberChange): MemberSnapshot {

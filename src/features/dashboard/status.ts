@@ -5,8 +5,8 @@ import type { Shape } from '../../client/endpoint.ts';
 export const DASHBOARD_STATUS = z.object({
   /** The dashboard's address, or null if this member serves none. */
   url: z.string().nullable(),
-  /** Always true, except on a member with the previous release. */
-  login_required: z.boolean(),
+  /** True wherever a dashboard is served. 0.13.0 requires it. */
+  login_required: z.boolean().optional(),
   /** Both are absent unless setup has configured them. */
   virtual_ip: z.object({ address: z.string(), is_held: z.boolean() }).optional(),
   load_balancer: z.string().optional(),

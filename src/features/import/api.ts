@@ -112,7 +112,7 @@ export const IMPORT_STATUS = z
     /** The size of the tables that a finish copies while writes are stopped, without indexes. */
     unreplicated_bytes: z.number().optional(),
     needs_comparison: z.boolean(),
-    /** Always true. The previous release warns without it. */
+    /** Always true. Kornak does not read it, but it is part of the documented API. */
     has_full_check: z.boolean().optional(),
     /** Why it needs an operator. */
     trouble: z.string().optional(),

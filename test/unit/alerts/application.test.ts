@@ -23,7 +23,7 @@ function server(more: Partial<MemberFacts>, isReplica = false): Parts {
     is_in_recovery: isReplica,
     slots: [],
     archiver: {},
-    wal: { segment_bytes: 2 ** 24, size_bytes: 0, max_bytes: 0 },
+    wal: { segment_bytes: 2 ** 24, size_bytes: 0, min_bytes: 0, max_bytes: 0 },
   } as never;
   const base = { member: 'a', clock_ms: NOW_MS, disks: [], certificates: [], postgres, postgres_error: null };
   return { servers: [{ ...base, ...more }] };

@@ -283,7 +283,7 @@ describe('resources', () => {
     const postgres = {
       slots: [],
       archiver: {},
-      wal: { segment_bytes: 2 ** 24, size_bytes: 0, max_bytes: 0 },
+      wal: { segment_bytes: 2 ** 24, size_bytes: 0, min_bytes: 0, max_bytes: 0 },
     } as unknown as MemberFacts['postgres'];
     const isResolved = (paths: string[]): boolean => {
       const unreadable = { disks: [], certificates: [], [kind]: paths };

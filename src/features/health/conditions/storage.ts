@@ -166,7 +166,7 @@ function walExceedsDisk(own: MemberFacts, _: Thresholds, snapshot: Snapshot): Sy
   const megabytes = (bytes: number): number => Math.floor(Math.max(bytes, 2 * wal.segment_bytes) / 2 ** 20);
   const sizes = [
     ['max_wal_size', `${megabytes(roomBytes / 2)}MB`],
-    ...((wal.min_bytes ?? 0) > roomBytes / 2 ? [['min_wal_size', `${megabytes(roomBytes / 8)}MB`]] : []),
+    ...(wal.min_bytes > roomBytes / 2 ? [['min_wal_size', `${megabytes(roomBytes / 8)}MB`]] : []),
   ];
   const remedy = sizes.map((setting) => setting.join(' to ')).join(' and ');
   return [

@@ -125,10 +125,10 @@ const POSTGRES_FACTS = z.object({
   receiver: RECEIVER_FACTS.nullable(),
   slots: z.array(SLOT_ROW),
   archiver: ARCHIVER_FACTS,
-  /** `max_wal_size`, and the size of the segments in pg_wal. */
+  /** `max_wal_size`, `min_wal_size`, and the size of the segments in pg_wal. */
   wal: z.object({
     max_bytes: z.number(),
-    min_bytes: z.number().optional(),
+    min_bytes: z.number(),
     size_bytes: z.number(),
     segment_bytes: z.number(),
   }),

@@ -106,8 +106,8 @@ export const WORKLOAD_FACTS = z.object({
   fullest_limit: CONNECTION_LIMIT.nullable(),
   /** One for each blocker, the longest first. */
   lock_queues: z.array(LOCK_QUEUE),
-  /** The first of those with waits of a second or more, with the waiters of them all. The previous release requires it. */
-  lock_queue: LOCK_QUEUE.nullable(),
+  /** The first of those with waits of a second or more, with the waiters of them all. 0.13.0 requires it. */
+  lock_queue: LOCK_QUEUE.nullish(),
   /** Null while it is less than half full. */
   lock_table: LOCK_TABLE.nullish(),
   /** Both leave out vacuum, index builds, backups and dumps. */

@@ -16,8 +16,8 @@ const APPLICATION = z.object({
   /** Statements a second over about 15 minutes, and over about 30 s. */
   usual_work: z.number(),
   last_work: z.number(),
-  /** Refused logins a second that did not keep it from working. The previous release requires it. Kornak 0.10 stored none of the fields with a default. */
-  usual_refusals: z.number(),
+  /** Refused logins a second that did not keep it from working. 0.13.0 requires it. Kornak 0.10 stored none of the fields with a default. */
+  usual_refusals: z.number().optional(),
   /** The same by `detailKey(user, reason)`, or `ANY_REASON`. */
   usual_by_reason: z.record(z.string(), z.number()).default({}),
   /** Those with its name, in the worst minutes of about the last day. */
@@ -62,7 +62,7 @@ export type Pause = NonNullable<Application['pause']>;
 
 /** Without this, a forgotten job that Kornak 0.10 was used to would look like a new lockout after the update. */
 function withEarlierRefusals(application: Application): Application {
-  const { usual_refusals: rate, usual_by_reason: byReason } = application;
+  const { usual_refusals: rate = 0, usual_by_reason: byReason } = application;
   if (rate === 0 || Object.keys(byReason).length > 0) return application;
   return { ...application, usual_by_reason: { [ANY_REASON]: rate }, peak_refusals: rate };
 }
