@@ -1,6 +1,6 @@
 import type { CommandContext } from './command-definition.ts';
 
-/** Has the effect of `--no-prepare`. Setup uses it, because an older kornakctl would refuse that option. */
+/** Has the effect of `--no-prepare`. Setup sets it for a whole script. */
 export const NO_PREPARE_VARIABLE = 'KORNAK_NO_PREPARE';
 
 /** For a command that may stop the primary. */

@@ -43,5 +43,5 @@ export const RECHECK = z.object({
 });
 export type Recheck = Shape<typeof RECHECK>;
 
-/** Holds a Recheck as JSON. An older kornakctl ignores the variable, but would refuse an option. */
+/** The environment variable in which setup passes a Recheck to kornakctl, as JSON. */
 export const RECHECK_VARIABLE = 'KORNAK_RECHECK';

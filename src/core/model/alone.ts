@@ -5,15 +5,15 @@ import type { AlonePermission, ClusterView } from './cluster.ts';
 /** Why a permission was written. A later release may store other reasons. */
 export type AloneReason = 'first start' | 'restore' | 'recovery' | 'upgrade' | 'failover' | 'operator';
 
-/** The capability of an agent that obeys `kornak.require_standby` as the leader. */
+/** The capability of an agent that obeys `kornak.require_standby` as the leader. Kornak has it since 0.13.0, and Patroni lacks it. */
 export const REQUIRE_STANDBY_CAPABILITY = 'require-standby';
 
 type StandbySettings = Pick<DynamicConfig, 'synchronousMode' | 'synchronousModeStrict' | 'requireStandby'>;
 type AloneView = Pick<ClusterView, 'alone' | 'term' | 'leader' | 'sync'>;
 
 /**
- * The stored permission, if no other member has led since it was written. Patroni and the previous release do not delete it when they
- * take over, but they write the leader key, the term record or /sync.
+ * The stored permission, if no other member has led since it was written. Patroni does not delete it when it takes over, but it
+ * writes the leader key and /sync.
  */
 export function alonePermission(view: AloneView | undefined): AlonePermission | undefined {
   const permission = view?.alone?.value;
@@ -33,7 +33,7 @@ export function holdsCommits(config: StandbySettings | undefined, view: AloneVie
   return needsStandby(config) && (config?.synchronousModeStrict === true || alonePermission(view) === undefined);
 }
 
-/** The same, seen from outside. Patroni and the previous release ignore `kornak.require_standby`. */
+/** The same, seen from outside. Patroni ignores `kornak.require_standby`. */
 export function leaderHoldsCommits(view: ClusterView | undefined): boolean {
   const config = view?.config.value;
   return holdsCommits(config, view) && (config?.synchronousModeStrict === true || leaderKnowsSetting(view));

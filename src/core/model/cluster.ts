@@ -33,10 +33,10 @@ export type MemberState =
 export type TagValue = string | number | boolean | null | readonly TagValue[] | { readonly [key: string]: TagValue };
 export type Tags = Readonly<Record<string, TagValue>>;
 
-/** Kornak's additions to Patroni's member data. `can` lists a member's capabilities, of which the previous release may lack some. */
+/** Kornak's additions to Patroni's member data. `can` lists a member's capabilities, and the fingerprint of its login. */
 export interface KornakCapabilities {
   readonly protocol: number;
-  /** The agent's version, such as `1.2.3`. The previous release does not publish it. */
+  /** The agent's version, such as `1.2.3`. Kornak 0.12 and older do not publish it. */
   readonly release?: string;
   readonly can: readonly string[];
   /** Why this member is unfit to be primary; absent if no problem is known. */

@@ -136,7 +136,7 @@ describe('just after a failover', () => {
   const kornak = { protocol: 1, can: ['require-standby'] };
   const members = [member('a'), member('b', { role: 'primary' }), member('c', { kornak })];
 
-  test('a replica of another release is not named before it streams, because it may have diverged', () => {
+  test('a replica under Patroni is not named before it streams, because it may have diverged', () => {
     const older = [...members.slice(0, 2), patroniMember('c')];
     expect(reload(lead({ ...inherited, members: older }, { names: 'b', termAgeMs: 200 }))).toBeUndefined();
   });

@@ -42,7 +42,7 @@ function nameNextStandby({ ctx, held, primary }: Leading, input: SyncInput): Syn
   const { voters } = input.sync.value;
   if (input.mode !== 'on' || next === undefined || others.length > 0 || containsName(voters, next)) return undefined;
   if (hasOwnVoters(input, held.term)) return undefined;
-  // I6: a diverged receiver confirms WAL that it does not have. This release's agents compare their WAL before they connect.
+  // I6: a diverged receiver confirms WAL that it does not have. An agent with this capability compares its WAL before it connects.
   if (memberOf(ctx, next)?.data.kornak?.can.includes(REQUIRE_STANDBY_CAPABILITY) !== true) return undefined;
   const why = `commits wait for ${next} to connect`;
   const setNames = formatSyncNames([next]) ?? null;
@@ -71,7 +71,7 @@ function addsStandby({ sync }: SyncInput, move: SyncMove): boolean {
   return move.writeSync?.voters.some((name) => !containsName(sync.value.voters, name)) === true;
 }
 
-/** The standby was in /sync before the permission was written, or a leader that does not know the key has added it. */
+/** The standby was in /sync before the permission was written, or Patroni, which does not know the key, has added it. */
 function endNeedlessPermission(input: SyncInput, move: SyncMove | undefined): SyncMove | undefined {
   if (move?.writeSync !== undefined || move?.setNames !== undefined || !hasSynchronousStandby(input)) return move;
   return { ...move, why: 'commits require a standby again', writeSync: input.sync.value, endsAlone: true };

@@ -111,7 +111,6 @@ export async function planSignal(client: Caller, member: Member, target: SignalT
 /** Throws Refusal unless the query or the session has stopped. */
 export async function runSignal(client: Caller, member: Member, target: SignalTarget): Promise<void> {
   const { action, pid, transaction_started_at: seen, ...body } = target;
-  // It is in the query, because the previous release refuses an unknown field in the body.
   const transaction = seen === null ? NO_TRANSACTION : seen;
   const call = { ...MONITOR_API.signal, params: { pid, action, transaction }, body };
   if ((await callFeature(client, member, call)).has_stopped) return;

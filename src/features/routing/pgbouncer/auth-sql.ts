@@ -12,7 +12,7 @@ const SIGNATURE = `${FUNCTION}(text)`;
 export const AUTH_QUERY = `SELECT username, password FROM ${FUNCTION}($1)`;
 
 /**
- * For a file that is written without a look at the cluster, which may have only the function of an earlier release. A statement cannot
+ * For a file that is written without a look at the cluster, which may have only the function of Kornak 0.7 or older. A statement cannot
  * name a missing function, so this one picks the function at run time. query_to_xml is the only way to do that without one of our own.
  * Every type and operator is qualified, because the owner of the database chooses the search path.
  */
@@ -101,7 +101,7 @@ DO $$ DECLARE other text; BEGIN
 END $$;
 GRANT EXECUTE ON FUNCTION ${SIGNATURE} TO PUBLIC;`;
 
-/** Lets PgBouncer look up passwords in a database, also with the function of earlier releases where that is kept. Run it like `LOOKUP_SQL`. */
+/** Lets PgBouncer look up passwords in a database, also with the function of Kornak 0.7 and older where that is kept. Run it like `LOOKUP_SQL`. */
 export const AUTH_FUNCTION_SQL = `${LOOKUP_SQL}
 DO $lookup$ BEGIN
   EXECUTE format('GRANT CONNECT ON DATABASE %I TO ${AUTH_USER}', current_database());

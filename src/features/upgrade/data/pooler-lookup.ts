@@ -22,7 +22,7 @@ export async function recreateLookups({ workshop, next }: PgUpgrade, databases: 
   for (const database of databases) await workshop.sql(next, database, (query) => query(LOOKUP_SQL));
 }
 
-/** The function of earlier releases is visible for the time of an upgrade. */
+/** The function of Kornak 0.7 and older is visible for the time of an upgrade. */
 export async function setLookupHidden(local: UpgradingMember, isHidden: boolean): Promise<void> {
   const { member, signal } = local;
   // The users' event triggers must not record or refuse these statements.

@@ -25,14 +25,13 @@ export interface KeptData {
   readonly record?: string | undefined;
 }
 
-/** Earlier releases read this as an interrupted rewind, and set the files aside. */
 const KEPT_FORMAT = 'kept-v1';
 /** Counts as an interrupted rewind, so the half-moved cluster is never started. */
 const MOVE_FORMAT = 'move-v1';
 const PATH_FORMAT = 'path-v1';
 const CONTROL_FILE = 'global/pg_control';
 
-/** The directory that a marker was written for. Earlier releases stored no identity, and the oldest ones no path. */
+/** The directory that a marker was written for. Kornak 0.12 stored no identity, and older releases no path either. */
 interface MarkedDirectory {
   readonly path: string | undefined;
   readonly identity: string | undefined;
@@ -84,7 +83,7 @@ async function writeMark(options: Place, text: string, directory: MarkedDirector
   await ensureDirectory(options.stateDir, options.runAs);
   const store = (path: string, content: string | undefined): Promise<unknown> =>
     content === undefined ? removeFile(path) : writeFileIfChanged({ path, mode: 0o600, owner: options.runAs }, content);
-  // Each part has a file of its own, because earlier releases read the whole text of those that they know.
+  // Each part has a file of its own, because 0.13.0 reads the whole text of each.
   await store(markedPathOf(options), directory.path);
   await store(markedIdentityOf(options), directory.identity);
   await store(markOf(options), text);
