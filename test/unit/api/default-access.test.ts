@@ -94,7 +94,7 @@ describe('when all members send the same login', () => {
 
 describe.each([
   ['Patroni', undefined],
-  ['an older Kornak', ['pledge']],
+  ['a member with a protection of its own', []],
   ['a member with other passwords', ['login1-bbbb']],
 ])('beside %s', (_, can) => {
   const { status } = memberWith([snapshotWith(can)]);

@@ -31,7 +31,7 @@ function replica(change = {}) {
   let nowMs = 0;
   let diskReads = 0;
   const base = healthyView();
-  const members = base.members.map((it) => ({ ...it, data: { ...it.data, kornak: { can: ['prepare'] } } }));
+  const members = base.members.map((it) => ({ ...it, data: { ...it.data, kornak: { can: [] } } }));
   const view = () => ({
     ...base,
     members,

@@ -94,7 +94,7 @@ test('a restarted voter fetches WAL from a member that reports its end before it
   const cluster = view({
     config: configKey({ synchronous_mode: true }),
     leader: undefined,
-    members: [member('a'), member('b', { state: 'starting', kornak: { protocol: 1, can: ['pledge'], wal } })],
+    members: [member('a'), member('b', { state: 'starting', kornak: { protocol: 1, can: [], wal } })],
     sync: { value: syncOf('b', ['a']), revision: 7 },
   });
   const postgres = standby({ receivedLsn: at(1_000), replayedLsn: at(1_000), mayLackWal: true });

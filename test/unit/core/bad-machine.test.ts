@@ -39,7 +39,7 @@ const REPLACED = { detail: 'it now holds another copy of a cluster', isReplaced:
 const LOST = { concerns: [{ kind: 'files', detail: 'base is gone' }] } as const;
 
 const reporting = (name: string, kornak: Partial<KornakCapabilities> = {}, data: Partial<MemberData> = {}) =>
-  member(name, { kornak: { protocol: 1, can: ['pledge', 'guard', 'successor_check'], ...kornak }, ...data });
+  member(name, { kornak: { protocol: 1, can: [], ...kornak }, ...data });
 
 function synchronous(leader: string, voters: readonly string[], more: Partial<ClusterView> = {}): ClusterView {
   return view({

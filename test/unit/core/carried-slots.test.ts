@@ -48,7 +48,7 @@ const recorded = (more: Partial<SlotRecord> = {}) => ({
   revision: 7,
 });
 const reporting = (name: string, slots: SlotReport = {}, data: Partial<MemberData> = {}): Member =>
-  member(name, { replicationState: 'streaming', kornak: { protocol: 1, can: ['slots'], slots }, ...data });
+  member(name, { replicationState: 'streaming', kornak: { protocol: 1, can: [], slots }, ...data });
 const remembering = (slots: Partial<SlotMemory>): Partial<Memory> => ({ slots: { ...NO_SLOT_MEMORY, ...slots } });
 const written = ({ plan }: Decision) => plan.steps.find((step) => step.kind === 'writeSlotRecord')?.value;
 const applied = ({ plan }: Decision) => plan.steps.find((step) => step.kind === 'applySettings')?.settings;
@@ -254,7 +254,7 @@ describe('an inactive slot', () => {
     [[1, 1], 'disk'],
   ] as const)('with %j GB free on the replicas: %s', ([free, dropping]) => {
     const replicas = free.map((gb, n) =>
-      member(`r${n}`, { kornak: { protocol: 1, can: ['slots'], walFreeMiB: gb * 1024 } }),
+      member(`r${n}`, { kornak: { protocol: 1, can: [], walFreeMiB: gb * 1024 } }),
     );
     const decision = leading({ ...filling, freeBytes: 100 * GB, cluster: { members: [reporting('a'), ...replicas] } });
     expect(written(decision)?.slots).toMatchObject([{ dropping }]);

@@ -77,7 +77,7 @@ describe('the target', () => {
     { name: 'not by manual failover', obs: election(PROMOTING, MANUAL), ...stays },
     {
       name: 'nor by a direct handover',
-      obs: election(PROMOTING, { votes: [], members: [member('a', { kornak: { protocol: 1, can: ['handover'] } })] }),
+      obs: election(PROMOTING, { votes: [], members: [member('a', { kornak: { protocol: 1, can: [] } })] }),
       rule: 'V30',
       steps: ['putVote'],
     },

@@ -131,12 +131,12 @@ describe('a crashed primary with a synchronous standby', () => {
     ['has full_page_writes off', { peers: { b: peer() }, mem: { fullPageWrites: false } }],
     ['is on another timeline', { peers: { b: peer({ timeline: 2 }) } }],
     ['is a primary itself', { peers: { b: peer({ role: 'primary' }) } }],
-    ['is unfit', { peers: { b: peer() }, b: { kornak: { protocol: 1, can: ['pledge'], unfit: 'full' } } }],
+    ['is unfit', { peers: { b: peer() }, b: { kornak: { protocol: 1, can: [], unfit: 'full' } } }],
     [
       'has another collation',
       {
         peers: { b: peer() },
-        b: { kornak: { protocol: 1, can: ['pledge'], concerns: [{ kind: 'collation', detail: 'version 2, not 1' }] } },
+        b: { kornak: { protocol: 1, can: [], concerns: [{ kind: 'collation', detail: 'version 2, not 1' }] } },
       },
     ],
     ['has a failed watchdog', { peers: { b: peer({ watchdogFailed: true }) } }],

@@ -44,7 +44,7 @@ const sync = (leader: string, ...voters: string[]) => ({ value: syncOf(leader, v
 const waited = (ms: number): Partial<Memory> => ({ candidateSinceMs: NOW_MS - ms });
 const forced = (candidate: string) => ({ failover: { value: { candidate }, revision: 60 } });
 const reportOf = ({ plan }: Decision) => plan.publish?.kornak?.wal;
-const reporting = (name: string, wal: WalReport) => member(name, { kornak: { protocol: 1, can: ['pledge'], wal } });
+const reporting = (name: string, wal: WalReport) => member(name, { kornak: { protocol: 1, can: [], wal } });
 const config = configKey({ synchronous_mode: true, kornak: { last_leader_wait: 20 } });
 
 function lastOf(name: string, lsn: number): ClusterView['last'] {

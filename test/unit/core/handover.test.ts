@@ -28,7 +28,7 @@ interface Scene {
 }
 
 const current = (name: string, data: Partial<MemberData> = {}): Member =>
-  member(name, { kornak: { protocol: 1, can: ['pledge', 'guard', 'handover'] }, ...data });
+  member(name, { kornak: { protocol: 1, can: [] }, ...data });
 const sync = (leader: string, voters: readonly string[], quorum = 0) => ({
   value: syncOf(leader, voters, quorum),
   revision: 30,
@@ -80,7 +80,7 @@ describe('a standby leader that released the lock for the promotion of its clust
   });
 
   test('differs from a primary that has resigned and restarted as a standby', () => {
-    const crashed = current('b', { kornak: { protocol: 1, can: ['pledge', 'guard', 'handover'], resigned: 10 } });
+    const crashed = current('b', { kornak: { protocol: 1, can: [], resigned: 10 } });
     expect(ruleWith({ members: [current('a'), crashed] })).toBe('V28');
   });
 });

@@ -151,7 +151,7 @@ describe('a synchronous standby that streams', () => {
 });
 
 describe('if the leader fails while its synchronous standby waits to be replaced', () => {
-  const kornak = { protocol: 1, can: ['pledge', 'guard', 'promise', 'revoke'], synchronousCommit: 'on' };
+  const kornak = { protocol: 1, can: [], synchronousCommit: 'on' };
   const members = [member('a', { kornak }), member('b', { role: 'primary', kornak }), member('c', { kornak })];
   const obs = observation({
     postgres: standby(STREAMING),

@@ -47,7 +47,6 @@ import {
 } from '../../support/core-builders.ts';
 import { realClock } from '../../support/real-clock.ts';
 
-const CAN = ['pledge', 'successor_check'];
 const CHECK_ID = view().revision;
 const LONG_AGO_MS = NOW_MS - 20_000;
 const LEADING = {
@@ -64,7 +63,7 @@ const reporting = (name: string, kornak: Partial<KornakCapabilities>) =>
   member(name, {
     replicationState: 'streaming',
     xlogLocation: at(1000),
-    kornak: { protocol: 1, can: CAN, walFreeMiB: 900, ...kornak },
+    kornak: { protocol: 1, can: [], walFreeMiB: 900, ...kornak },
   });
 
 function withServer(postgres: LocalPostgres, server: Partial<ServerHealth>): LocalPostgres {
@@ -269,7 +268,7 @@ describe('a standby that is asked', () => {
     xlogLocation = far,
     { mem = memory(), nowMs = NOW_MS } = {},
   ) => {
-    const kornak = { protocol: 1, can: CAN, successorCheck: { id: 7, kind } };
+    const kornak = { protocol: 1, can: [], successorCheck: { id: 7, kind } };
     const leader = member('b', { role: 'primary', xlogLocation, kornak });
     return decide(observation({ postgres, nowMs, cluster: view({ leader: leaderKey('b'), members: [leader] }) }), mem);
   };
@@ -446,7 +445,7 @@ describe('a primary that cannot be queried', () => {
 
   test('keeps a standby that has only just stopped, that may still stream, or that strict mode needs', () => {
     expect(decided(['b'], [gone], false, { mem: { votersMissedMs: NOW_MS } })).toEqual([]);
-    const { timeline: _, ...data } = memberData({ kornak: { protocol: 1, can: CAN } });
+    const { timeline: _, ...data } = memberData({ kornak: { protocol: 1, can: [] } });
     expect(decided(['b'], [{ ...gone, data }])).toEqual([]);
     expect(decided(['b'], [gone], true)).toEqual([]);
   });

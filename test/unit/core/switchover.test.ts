@@ -671,7 +671,7 @@ describe('while a switchover is prepared', () => {
   });
 
   test('the leader does not wait for a newly started candidate that a handover frees', () => {
-    const members = ['a', 'b'].map((name) => member(name, { kornak: { protocol: 1, can: ['handover'], bound: true } }));
+    const members = ['a', 'b'].map((name) => member(name, { kornak: { protocol: 1, can: [], bound: true } }));
     expect(ruleOf({ cluster: { members } })).toBe('S40');
   });
 
@@ -718,7 +718,7 @@ describe('the other replica of a synchronous cluster', () => {
 });
 
 test('the old primary lets the first commits pass, unless they need it', () => {
-  const kornak = { protocol: 1, can: ['pledge', 'handover'] };
+  const kornak = { protocol: 1, can: [] };
   const waits = (standbys: readonly string[], sinceMs: number): boolean => {
     const members = ['a', 'b', 'c'].map((name) => member(name, { kornak }));
     const cluster = view({ leader: leaderKey('b'), members, sync: { value: syncOf('b', standbys), revision: 30 } });

@@ -6,14 +6,14 @@ import { CACHE_ERRORS } from '../../../src/errors/features/cache.ts';
 import { aSession, BATMAN, failure, member, readingOf, STREAMS } from './a-session.ts';
 import { runCtl } from './run-ctl.ts';
 
-const CAN = ',"kornak":{"protocol":1,"version":"0.9.0","can":["prepare"]}';
+const KORNAK = ',"kornak":{"protocol":1,"can":[]}';
 const DAMAGE = ',"concerns":[{"kind":"damage","detail":"a page"}]}';
 const KEYS = {
   ...BATMAN,
-  'members/postgresql0': member(35430, 'primary', CAN),
-  'members/postgresql1': member(35431, 'replica', STREAMS + CAN),
+  'members/postgresql0': member(35430, 'primary', KORNAK),
+  'members/postgresql1': member(35431, 'replica', STREAMS + KORNAK),
 };
-const SWITCHED = { ...KEYS, leader: 'postgresql1', 'members/postgresql1': member(35431, 'primary', CAN) };
+const SWITCHED = { ...KEYS, leader: 'postgresql1', 'members/postgresql1': member(35431, 'primary', KORNAK) };
 const answer = (body: object): ApiReply => ({
   kind: 'answered',
   status: 200,
@@ -67,10 +67,10 @@ test.each([
   [
     'an unfit leader',
     {
-      'members/postgresql0': member(35430, 'primary', CAN.replace('}', ',"unfit":"stalled"}')),
+      'members/postgresql0': member(35430, 'primary', KORNAK.replace('}', ',"unfit":"stalled"}')),
     },
   ],
-  ['a candidate that does not stream', { 'members/postgresql1': member(35431, 'replica', CAN) }],
+  ['a candidate that does not stream', { 'members/postgresql1': member(35431, 'replica', KORNAK) }],
 ])('nothing waits with %s', async (_, change) => {
   expect((await run('kornakctl switchover', { keys: { ...KEYS, ...change } })).posts).toEqual(['8 switchover']);
 });
@@ -89,9 +89,9 @@ test.each([
   ['maintenance mode', { ...KEYS, config: '{"pause":true}' }],
   [
     'damage on the successor',
-    { ...KEYS, 'members/postgresql1': member(35431, 'replica', STREAMS + CAN.replace('}', DAMAGE)) },
+    { ...KEYS, 'members/postgresql1': member(35431, 'replica', STREAMS + KORNAK.replace('}', DAMAGE)) },
   ],
-  ['a lost replica', { ...KEYS, 'members/postgresql1': member(35431, 'replica', CAN) }],
+  ['a lost replica', { ...KEYS, 'members/postgresql1': member(35431, 'replica', KORNAK) }],
 ])('%s during the preparation ends the command without a request', async (_, keys) => {
   const step = (clusters: { batman: object }) => {
     clusters.batman = keys;
@@ -109,8 +109,8 @@ test.each([
   [
     'the leader becomes unfit, and loses a replica',
     {
-      'members/postgresql0': member(35430, 'primary', CAN.replace('}', ',"unfit":"stalled"}')),
-      'members/postgresql1': member(35431, 'replica', CAN),
+      'members/postgresql0': member(35430, 'primary', KORNAK.replace('}', ',"unfit":"stalled"}')),
+      'members/postgresql1': member(35431, 'replica', KORNAK),
     },
   ],
 ])('the switchover is still requested if %s', async (_, change) => {

@@ -17,7 +17,7 @@ function aCluster(meanwhile: Change = () => undefined) {
   const { routes, members } = cluster;
   const session = cluster.session();
   for (const member of Object.values(members))
-    member.data = { replication_state: 'streaming', kornak: { protocol: 1, can: ['prepare'] } };
+    member.data = { replication_state: 'streaming', kornak: { protocol: 1, can: [] } };
   routes['POST /switchover'] = () => cluster.switchOver();
   routes['POST /restart'] = ({ url }) => String((members[url.includes('pg2') ? 'pg2' : 'pg3'].restarts += 1));
   routes['POST /kornak/cache/preparation/warming'] = () => ({ state: 'done' });
@@ -116,7 +116,7 @@ test.each([
 ])('a window that accepts only the loss of %s stops for another that is new', async (accepted, reason) => {
   const { update } = aCluster(({ routes, members }) => {
     routes['GET /kornak/monitor/unlogged'] = () => ({ count: 1, largest: [], unchecked: [] });
-    members.pg1.data = { kornak: { protocol: 1, can: ['prepare'], slots: { uncarried: ['feed'] } } };
+    members.pg1.data = { kornak: { protocol: 1, can: [], slots: { uncarried: ['feed'] } } };
   });
   await expect(update({ acceptedLosses: [accepted] })).rejects.toMatchObject(failure(CACHE_ERRORS.cannotSpare, reason));
   expect(await update({ acceptedLosses: ['slots', 'unlogged_tables'] })).toBe(0);

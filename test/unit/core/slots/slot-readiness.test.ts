@@ -116,7 +116,7 @@ test('readiness survives a round trip through etcd, and invalid values are dropp
 
 /** The events of a standby that saw the leader publish these values and was then promoted. */
 function saidAtPromotion(published: Readonly<Record<string, number>>, more: Partial<Memory> = {}): readonly string[] {
-  const kornak = { protocol: 1, can: ['pledge', 'guard'], catalogXmins: published };
+  const kornak = { protocol: 1, can: [], catalogXmins: published };
   const leading = member('b', { role: 'primary', kornak });
   const cluster = view({ leader: leaderKey('b'), members: [member('a'), leading, member('c')], config });
   const slots = [copy('cdc', 710)];
