@@ -253,9 +253,7 @@ describe('an inactive slot', () => {
     [[1, 100], undefined],
     [[1, 1], 'disk'],
   ] as const)('with %j GB free on the replicas: %s', ([free, dropping]) => {
-    const replicas = free.map((gb, n) =>
-      member(`r${n}`, { kornak: { protocol: 1, can: [], walFreeMiB: gb * 1024 } }),
-    );
+    const replicas = free.map((gb, n) => member(`r${n}`, { kornak: { protocol: 1, can: [], walFreeMiB: gb * 1024 } }));
     const decision = leading({ ...filling, freeBytes: 100 * GB, cluster: { members: [reporting('a'), ...replicas] } });
     expect(written(decision)?.slots).toMatchObject([{ dropping }]);
   });

@@ -5,8 +5,7 @@ import { type Findings, firstObstacle, planOf } from '../../../src/features/upgr
 import type { MemberReport } from '../../../src/features/upgrade/protocol.ts';
 import { configKey, member, view } from '../../support/core-builders.ts';
 
-const able = (name: string) =>
-  member(name, { replicationState: 'streaming', kornak: { protocol: 1, can: [] } });
+const able = (name: string) => member(name, { replicationState: 'streaming', kornak: { protocol: 1, can: [] } });
 const cluster = (more: Partial<ClusterView> = {}) => view({ members: [able('a'), able('b')], ...more });
 const facts = (more: object = {}) =>
   ({
