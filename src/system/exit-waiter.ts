@@ -15,8 +15,9 @@ export class ExitWaiter {
     // pidwait takes no process ID, but only one process has this session and this parent.
     const args = ['--session', String(pid), '--parent', String(parentPid)];
     const env = { PATH: process.env['PATH'] ?? '/usr/bin:/bin' };
-    const child = spawned(() => spawn('pidwait', args, { cwd: '/', env, stdio: 'ignore' }));
-    if (typeof child === 'string') return;
+    const started = spawned(() => spawn('pidwait', args, { cwd: '/', env, stdio: 'ignore' }));
+    if (started.kind === 'failed') return;
+    const child = started.value;
     this.#child = child;
     const end = (): void => {
       if (this.#child === undefined) return;

@@ -57,8 +57,9 @@ export async function runProgram(run: ProgramRun): Promise<ProgramResult> {
   const env = { ...(run.inherits === true ? userEnvironment : toolEnvironment)(process.env, run.runAs), ...run.env };
   const cwd = workingDirectoryOf(run);
   // In its own process group, so that its children can be killed with it.
-  const child = spawned(() => spawn(program, args, { cwd, env, detached: true, stdio: ['pipe', 'pipe', 'pipe'] }));
-  if (typeof child === 'string') return { kind: 'notStarted', code: null, stdout: '', stderr: child };
+  const started = spawned(() => spawn(program, args, { cwd, env, detached: true, stdio: ['pipe', 'pipe', 'pipe'] }));
+  if (started.kind === 'failed') return { kind: 'notStarted', code: null, stdout: '', stderr: started.why };
+  const child = started.value;
   if (child.pid !== undefined) run.deadline.onProgram?.(child.pid);
   return new Promise((resolve) => {
     let stdout = '';

@@ -1,4 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
+import { failed, type Result, succeeded } from '../core/basics/result.ts';
 import { reasonOf } from '../core/basics/thrown.ts';
 
 /**
@@ -6,14 +7,14 @@ import { reasonOf } from '../core/basics/thrown.ts';
  * are too long. Node.js throws for some of these, and returns a child without pipes for the rest. A missing program is
  * reported by the `error` event.
  */
-export function spawned<C extends ChildProcess>(start: () => C): C | string {
+export function spawned<C extends ChildProcess>(start: () => C): Result<C> {
   try {
     const child = start();
     const { stdio }: { readonly stdio?: unknown } = child;
-    if (stdio !== undefined) return child;
+    if (stdio !== undefined) return succeeded(child);
     child.on('error', () => {}); // The same failure is emitted a moment later.
-    return 'too many open files';
+    return failed('too many open files');
   } catch (error) {
-    return reasonOf(error);
+    return failed(reasonOf(error));
   }
 }

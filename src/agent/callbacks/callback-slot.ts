@@ -85,11 +85,12 @@ export class CallbackSlot {
     const [command, args] = asAccount(runAs, program, rest);
     const startedMs = performance.now();
     const env = userEnvironment(process.env, runAs);
-    const child = spawned(() => spawn(command, args, { detached: true, env, stdio: ['ignore', 'pipe', 'pipe'] }));
-    if (typeof child === 'string') {
-      this.#log.log('WARNING', `callback ${title}: could not be started: ${child}`);
+    const started = spawned(() => spawn(command, args, { detached: true, env, stdio: ['ignore', 'pipe', 'pipe'] }));
+    if (started.kind === 'failed') {
+      this.#log.log('WARNING', `callback ${title}: could not be started: ${started.why}`);
       return this.#startNext();
     }
+    const child = started.value;
     const giveUp = (): void =>
       settle(`could not be killed (pid ${child.pid}); no longer waiting for it. ${UNKILLABLE}`, false);
     const running: Running = { title, pid: child.pid, ended: undefined, giveUp };

@@ -143,10 +143,11 @@ export class DiskHelper {
       NODE_OPTIONS: '',
     };
     const args = [...SMALL_NODE, this.#program];
-    const child = spawned(
+    const started = spawned(
       () => spawn(process.execPath, args, { cwd: '/', env, stdio: ['pipe', 'pipe', 'ignore', 'pipe'] }) as Child,
     );
-    if (typeof child === 'string') return;
+    if (started.kind === 'failed') return;
+    const child = started.value;
     this.#child = child;
     for (const input of [child.stdin, serialOf(child)]) input.on('error', () => {}); // The exit is handled below.
     this.#listen(child, child.stdout, (reply) => this.#deliver(reply));
