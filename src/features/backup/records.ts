@@ -2,7 +2,7 @@
 import type { Problem } from '../../errors/problem.ts';
 import type { FeatureKeys } from '../feature.ts';
 import type { RunRecord, Suspension } from '../repository/status.ts';
-import type { Roster } from './keeping/roster.ts';
+import type { KeptList } from './keeping/kept-list.ts';
 import type { ForeignRecord } from '../repository/foreign-record.ts';
 
 interface Records {
@@ -20,7 +20,7 @@ interface Records {
     /** Why the retention could not be applied. */
     readonly expiry_problem?: Problem | undefined;
     readonly suspension?: Suspension | undefined;
-    readonly kept?: Roster;
+    readonly kept?: KeptList;
     /** By label, when a kept backup last had a drill, and when it last passed a drill or a verification. */
     readonly kept_tried?: Readonly<Record<string, string>>;
     readonly kept_verified?: Readonly<Record<string, string>>;

@@ -20,7 +20,7 @@ import { aboutSecond, withSecondHint } from '../repository/second-texts.ts';
 import type { BackupProblem, BackupStatus, MemberReadiness, RunRecord } from '../repository/status.ts';
 import { foreignTimelines } from './archive/foreign.ts';
 import { isGood } from './operations/choices.ts';
-import { lossProblem, marksProblem } from './keeping/roster.ts';
+import { lossProblem, marksProblem } from './keeping/kept-list.ts';
 import { allBackupsOf } from '../repository/pgbackrest/info.ts';
 
 const NEW_STANZA =

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ARCHIVE_NOTES } from '../../../src/config/features/backup-commands.ts';
 import { SavedScan } from '../../../src/features/backup/archive/saved-scan.ts';
-import { expiryObstacle, nextRoster } from '../../../src/features/backup/keeping/roster.ts';
+import { expiryObstacle, nextKeptList } from '../../../src/features/backup/keeping/kept-list.ts';
 import type { RepositorySetup } from '../../../src/features/backup/member/repository-setup.ts';
 import {
   changeState,
@@ -113,7 +113,7 @@ describe('stored by 0.9.0', () => {
 
     test('their list in etcd matches the annotations, and shows a loss', () => {
       const { kept = [] } = stateOf(keysOf({ state: stored.backup }), repository);
-      expect(nextRoster(kept, backups, WRITTEN_MS)).toEqual(kept);
+      expect(nextKeptList(kept, backups, WRITTEN_MS)).toEqual(kept);
       expect(expiryObstacle(kept, backups, WRITTEN_MS)).toBeUndefined();
       expect(expiryObstacle(kept, backups.slice(1), WRITTEN_MS)?.message).toContain('20261101-020000F');
     });

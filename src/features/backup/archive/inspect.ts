@@ -27,7 +27,7 @@ import { fill, type Lacking, missingFiles } from './fill.ts';
 import { listingOf } from './listing.ts';
 import type { SavedScan } from './saved-scan.ts';
 import { allBackupsOf } from '../../repository/pgbackrest/info.ts';
-import { nextRoster, type Roster } from '../keeping/roster.ts';
+import { nextKeptList, type KeptList } from '../keeping/kept-list.ts';
 
 interface Reading {
   readonly catalog: Catalog;
@@ -39,7 +39,7 @@ export interface Inspection extends Reading {
   readonly coverage: Coverage;
   readonly listing: BackupListing;
   /** The backups that should be kept. The list in etcd can be newer, and would make a new mark look lost. */
-  readonly kept: Roster;
+  readonly kept: KeptList;
   readonly archivedLsn: Lsn | undefined;
 }
 
@@ -89,12 +89,12 @@ function announcedLsn({ context }: RepositorySetup): Lsn | undefined {
 }
 
 /** `known` is the list from before the repository was read. Only the leader stores the new one. */
-async function noteKept(setup: RepositorySetup, known: Roster, catalog: Catalog): Promise<Roster> {
+async function noteKept(setup: RepositorySetup, known: KeptList, catalog: Catalog): Promise<KeptList> {
   const { context, member, id, state } = setup;
   const { view, isCurrent } = context.cluster();
   // The source of a standby cluster may release and expire backups at any time.
   const isFollowing = view?.config.value?.standbyCluster !== undefined || setup.holdProblem !== undefined;
-  const next = (roster: Roster = []) => nextRoster(isFollowing ? [] : roster, allBackupsOf(catalog), Date.now());
+  const next = (list: KeptList = []) => nextKeptList(isFollowing ? [] : list, allBackupsOf(catalog), Date.now());
   if (isCurrent && member.status()?.isLeader === true && !isDeepStrictEqual(next(state.kept), state.kept ?? []))
     await changeState(context.keys, id, ({ kept }) => ({ kept: next(kept) }));
   return next(known);

@@ -9,7 +9,7 @@ import { runPgBackRest } from '../../repository/pgbackrest/run.ts';
 import type { Inspection } from '../archive/inspect.ts';
 import type { Operation, Service } from '../operations/start.ts';
 import { type Stored, withPeriodMarks } from './period-marks.ts';
-import { expiryObstacle } from './roster.ts';
+import { expiryObstacle } from './kept-list.ts';
 import { readInfo } from '../../repository/pgbackrest/catalog.ts';
 
 const ANNOTATE_MS = 120_000;

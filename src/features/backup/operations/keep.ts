@@ -16,7 +16,7 @@ import type { KeepResult, ReleaseResult } from '../../repository/status.ts';
 import type { Inspection } from '../archive/inspect.ts';
 import { planExpiry } from '../keeping/expiry-plan.ts';
 import { type Stored, withKeeping, withMark, withoutSurplus, withPeriodMarks } from '../keeping/period-marks.ts';
-import { expiryObstacle } from '../keeping/roster.ts';
+import { expiryObstacle } from '../keeping/kept-list.ts';
 import { differing, refreshList, storedIn, storeMarks, withDueMarks } from '../keeping/stored-marks.ts';
 import { changeState } from '../records.ts';
 import { retentionFacts } from './expire.ts';
@@ -118,13 +118,13 @@ export async function releaseBackups(operation: Operation, request: ReleaseReque
   const inspection = await watcher.inspect();
   const stored = storedIn(inspection);
   const facts = await retentionFacts(operation, inspection.listing);
-  const roster = setup.state.kept ?? [];
-  const gone = roster
+  const keptList = setup.state.kept ?? [];
+  const gone = keptList
     .filter((entry) => (name === undefined ? entry.label === label : entry.reasons === `"${name}"`))
     .map((entry) => entry.label)
     .filter((each) => !stored.some((backup) => backup.label === each));
   const wanted = stored.map((backup) => released(backup, request, facts));
-  const others = roster.filter((entry) => !gone.includes(entry.label));
+  const others = keptList.filter((entry) => !gone.includes(entry.label));
   // Only a label gives up all of a backup's marks. Any other release must not make a loss look intended.
   const obstacle = label === undefined ? expiryObstacle(others, stored, facts.nowMs) : undefined;
   if (obstacle !== undefined) throw new KornakError(obstacle);

@@ -5,7 +5,7 @@ import type { Problem } from '../../../errors/problem.ts';
 import { currentMarks, endMs, lastUntil, type Marked, reasonsText } from '../../repository/marks.ts';
 import type { BackupListing } from '../../repository/status.ts';
 
-export type Roster = readonly {
+export type KeptList = readonly {
   readonly label: string;
   readonly reasons: string;
   readonly until: string | null;
@@ -19,37 +19,37 @@ function revisionOf({ keeping }: Marked): number {
 }
 
 /** The entries whose backup or annotation is gone, or has reverted. A release leaves an annotation without marks, so it is no loss. */
-function lostIn(roster: Roster, backups: readonly Marked[], nowMs: number): Roster {
+function lostIn(kept: KeptList, backups: readonly Marked[], nowMs: number): KeptList {
   const revisions = new Map(backups.map((backup) => [backup.label, revisionOf(backup)]));
-  return roster.filter((entry) => endMs(entry) > nowMs && (revisions.get(entry.label) ?? -1) < entry.revision);
+  return kept.filter((entry) => endMs(entry) > nowMs && (revisions.get(entry.label) ?? -1) < entry.revision);
 }
 
-export function nextRoster(roster: Roster, backups: readonly Marked[], nowMs: number): Roster {
+export function nextKeptList(kept: KeptList, backups: readonly Marked[], nowMs: number): KeptList {
   const present = backups.flatMap((backup) => {
     const marks = currentMarks(backup, nowMs);
     return marks.length === 0
       ? []
       : [{ label: backup.label, reasons: reasonsText(marks), until: lastUntil(marks), revision: revisionOf(backup) }];
   });
-  const lost = lostIn(roster, backups, nowMs);
+  const lost = lostIn(kept, backups, nowMs);
   return [...lost, ...present.filter(({ label }) => !lost.some((entry) => entry.label === label))];
 }
 
 /** Why nothing may expire. A vanished backup may lack only its manifest, and an expiry would delete its other files and its WAL. */
-export function expiryObstacle(roster: Roster, backups: readonly Marked[], nowMs: number): Problem | undefined {
-  const [lost] = lostIn(roster, backups, nowMs);
+export function expiryObstacle(kept: KeptList, backups: readonly Marked[], nowMs: number): Problem | undefined {
+  const [lost] = lostIn(kept, backups, nowMs);
   const gone = lost && BACKUP_ERRORS.keptLost({ detail: `${lost.label} (${lost.reasons}) is gone` });
-  return marksProblem(roster, backups, nowMs) ?? gone;
+  return marksProblem(kept, backups, nowMs) ?? gone;
 }
 
 /** pgBackRest drops the annotations of a backup whose manifest it misses, even for a moment. */
-export function marksProblem(roster: Roster, backups: readonly Marked[], nowMs: number): Problem | undefined {
-  const lost = new Set(lostIn(roster, backups, nowMs).map(({ label }) => label));
+export function marksProblem(kept: KeptList, backups: readonly Marked[], nowMs: number): Problem | undefined {
+  const lost = new Set(lostIn(kept, backups, nowMs).map(({ label }) => label));
   const found = backups.find(({ label, keeping }) => keeping === 'unreadable' || lost.has(label));
   return found && BACKUP_ERRORS.marksUnreadable({ label: found.label });
 }
 
-export function lossProblem(roster: Roster, listing: BackupListing, nowMs: number): Problem | undefined {
+export function lossProblem(kept: KeptList, listing: BackupListing, nowMs: number): Problem | undefined {
   const states = new Map<string, string>([
     ...(listing.before_upgrade ?? []).map(({ label, is_damaged: isBad }) => [label, isBad ? 'damaged' : 'ok'] as const),
     ...listing.backups.map(({ label, state }) => [label, state] as const),
@@ -59,7 +59,7 @@ export function lossProblem(roster: Roster, listing: BackupListing, nowMs: numbe
     damaged: 'is damaged',
     missing_wal: 'lacks its WAL',
   };
-  const losses = roster.flatMap((entry) => {
+  const losses = kept.flatMap((entry) => {
     const text = texts[states.get(entry.label) ?? 'gone'];
     return text === undefined || endMs(entry) <= nowMs ? [] : [`${entry.label} (${entry.reasons}) ${text}`];
   });
