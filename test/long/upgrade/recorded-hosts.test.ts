@@ -97,11 +97,10 @@ function observe({ operator, packages, services, common, hosts: own }: Recording
 
 function afterWrites(host: ObservedHost, steps: readonly Step[]): ObservedHost {
   const files = new Map(host.facts.files);
-  for (const step of steps)
-    if (step.kind === 'files' && step.host.name === host.name)
-      for (const { path, after } of step.changes)
-        if (after === undefined) files.delete(path);
-        else files.set(path, { ...after, sha256: sha256(after.content) });
+  const changes = steps.flatMap((step) => (step.kind === 'files' && step.host.name === host.name ? step.changes : []));
+  for (const { path, after } of changes)
+    if (after === undefined) files.delete(path);
+    else files.set(path, { ...after, sha256: sha256(after.content) });
   return withFiles(host, files);
 }
 

@@ -86,12 +86,12 @@ async function whyUnconfirmed(
   // The position needs no login. Another cluster usually has another one, but it also archives without being asked.
   const { status } = await probeMember(primary, context, { budgetMs: STATUS_MS });
   const answer = await askToArchive(local, primary);
-  const hasArchived = answer.kind === 'succeeded' ? answer.value : undefined;
-  const waits = answer.kind === 'failed' && request.accept_archive_end !== true;
-  let position = status?.lsn ?? (hasArchived === true ? primary.data.xlogLocation : undefined);
-  if (waits) position ??= await nextPublishedPosition(local, original, request);
   const cause = causeOf(answer);
-  if (position === undefined || hasArchived === false) return cause ?? 'it has not reported its WAL position';
+  if (answer.kind === 'succeeded' && !answer.value) return cause;
+  const waits = answer.kind === 'failed' && request.accept_archive_end !== true;
+  let position = status?.lsn ?? (answer.kind === 'succeeded' ? primary.data.xlogLocation : undefined);
+  if (waits) position ??= await nextPublishedPosition(local, original, request);
+  if (position === undefined) return cause ?? 'it has not reported its WAL position';
   const missing = await whyMissing(original, position, deadlineFor(local, waits ? ARCHIVES_UNASKED_MS : 0));
   return missing && [missing, cause].filter(Boolean).join(', and ');
 }
