@@ -39,6 +39,7 @@ import { HA_ERRORS } from './ha.ts';
 import { OPERATION_ERRORS } from './operations.ts';
 import { POSTGRES_ERRORS } from './postgres.ts';
 import type { ErrorTemplate } from './problem.ts';
+import { DAMAGED_WAL_ERRORS } from './damaged-wal.ts';
 import { QUORUM_ERRORS } from './quorum.ts';
 import { REPLICATION_ERRORS } from './replication.ts';
 import { RUNTIME_ERRORS } from './runtime.ts';
@@ -71,7 +72,7 @@ export const ERROR_AREAS: readonly ErrorArea[] = [
   {
     title: 'Bootstrap, replication and repair',
     prefix: 'KN8',
-    errors: { ...REPLICATION_ERRORS, ...QUORUM_ERRORS, ...ALONE_ERRORS },
+    errors: { ...REPLICATION_ERRORS, ...DAMAGED_WAL_ERRORS, ...QUORUM_ERRORS, ...ALONE_ERRORS },
   },
   { title: 'The demo', prefix: 'KN9', errors: DEMO_ERRORS },
   { title: 'The feature host', prefix: 'KN00', errors: HOST_ERRORS },

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { withHint } from '../../../src/core/decide/context/ruling.ts';
 import type { MemberData } from '../../../src/core/model/cluster.ts';
+import { DAMAGED_WAL_ERRORS } from '../../../src/errors/damaged-wal.ts';
 import { REPLICATION_ERRORS } from '../../../src/errors/replication.ts';
 import { ProgressWatch, whyUnhealthy } from '../../../src/features/restore/run/await-cluster.ts';
 import { at, leaderKey, member, view } from '../../support/core-builders.ts';
@@ -38,7 +39,7 @@ test('a clone may take any time, but may not start over forever', () => {
 
 test.each([
   [withHint(REPLICATION_ERRORS.divergenceHeld({ reason: 'diverged', member: 'b', id: '1' })), true],
-  [withHint(REPLICATION_ERRORS.divergenceProtected({ reason: 'diverged', member: 'b', id: '1' })), true],
+  [withHint(DAMAGED_WAL_ERRORS.divergenceProtected({ reason: 'diverged', member: 'b', id: '1' })), true],
   [withHint(REPLICATION_ERRORS.dataDirectoryKept({ reason: 'diverged', member: 'b', setting: 'a setting' })), true],
   ['the data directory is empty', false],
 ])('the wait ends only for a cause that needs an operator: %s', (why, isStuck) => {

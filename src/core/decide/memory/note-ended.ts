@@ -1,6 +1,6 @@
+import { DAMAGED_WAL_ERRORS } from '../../../errors/damaged-wal.ts';
 import { ROUTING_ERRORS } from '../../../errors/features/routing.ts';
 import { POSTGRES_ERRORS } from '../../../errors/postgres.ts';
-import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
 import { backOffMs } from '../../model/back-off.ts';
 import type { EventKind } from '../../model/event.ts';
 import { JOB_KINDS } from '../../model/job-kinds.ts';
@@ -302,7 +302,7 @@ function noteWalCheck(mem: Memory, ended: FinishedJob): Noted {
   if (outcome.kind !== 'failed')
     return { memory: { ...checked, crashedWal: outcome.facts.readable, walCheckFailedMs: undefined }, events: [] };
   if (wasCancelled === true) return { memory: { ...mem, isWalChecked: false }, events: [failed(ended)] };
-  const { walUnchecked } = REPLICATION_ERRORS;
+  const { walUnchecked } = DAMAGED_WAL_ERRORS;
   const problem = outcome.problem?.code === walUnchecked.code ? outcome.problem : walUnchecked({ detail: outcome.why });
   return {
     memory: { ...checked, walCheckFailedMs: endedMs },

@@ -2,7 +2,7 @@ import { reasonOf } from '../../../core/basics/thrown.ts';
 import { assertNotCancelled, assertStopped, type JobContext } from '../context/job-context.ts';
 import type { JobFacts } from '../../../core/model/job.ts';
 import { JobFailure } from '../../access/base/job-failure.ts';
-import { REPLICATION_ERRORS } from '../../../errors/replication.ts';
+import { DAMAGED_WAL_ERRORS } from '../../../errors/damaged-wal.ts';
 import { readRange, type WalReader } from '../../access/wal/recovery-end.ts';
 import { waldumpOf } from '../../access/wal/waldump.ts';
 import { type Lsn, lsnFromText, lsnToText } from '../../../core/model/lsn.ts';
@@ -22,7 +22,7 @@ export async function checkWal(context: JobContext): Promise<JobFacts> {
     return { readable: await readRange(readerOf(context), file, range) };
   } catch (error) {
     assertNotCancelled(context);
-    throw new JobFailure(REPLICATION_ERRORS.walUnchecked({ detail: reasonOf(error) }));
+    throw new JobFailure(DAMAGED_WAL_ERRORS.walUnchecked({ detail: reasonOf(error) }));
   }
 }
 
@@ -49,7 +49,7 @@ export async function assertBacklogReadable(
     });
   // Replay may have passed that record, and its segment may have been recycled.
   if (!lacksRecord(end, held) || (await replayed()) > end.lsn) return;
-  throw new JobFailure(REPLICATION_ERRORS.backlogUnreadable({ end: lsnToText(end.lsn), received: lsnToText(until) }));
+  throw new JobFailure(DAMAGED_WAL_ERRORS.backlogUnreadable({ end: lsnToText(end.lsn), received: lsnToText(until) }));
 }
 
 function readerOf(context: JobContext): WalReader {

@@ -1,6 +1,6 @@
 // Whether this member's WAL can be trusted in an election, and what it publishes about that.
 import type { Problem } from '../../../../errors/problem.ts';
-import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
+import { DAMAGED_WAL_ERRORS } from '../../../../errors/damaged-wal.ts';
 import { slotNameOf } from '../../../basics/slot-name.ts';
 import { holdsEverything } from '../../../election/remembered.ts';
 import { containsName, currentVotes, syncSetOf } from '../../../election/sync-set.ts';
@@ -136,5 +136,5 @@ function reportOfStandby(ctx: Context, standby: StandbyStatus): WalReport | unde
 }
 
 export function lossProblem({ end, flushed }: WalLoss): Problem {
-  return REPLICATION_ERRORS.primaryLostWal({ end: lsnToText(end.lsn), flushed: positionToText(flushed) });
+  return DAMAGED_WAL_ERRORS.primaryLostWal({ end: lsnToText(end.lsn), flushed: positionToText(flushed) });
 }

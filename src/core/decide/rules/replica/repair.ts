@@ -1,5 +1,6 @@
 // Decides how the data of a stopped member is repaired if it cannot follow the leader: leave /sync, record what will be
 // discarded, and then rewind or clone.
+import { DAMAGED_WAL_ERRORS } from '../../../../errors/damaged-wal.ts';
 import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
 import { missedPosition } from '../../../election/wal-evidence.ts';
 import type { DivergenceCause } from '../../../model/divergence-record.ts';
@@ -145,7 +146,9 @@ export function holdDiverged(ctx: Context): Ruling | undefined {
   const it = pendingRepair(ctx);
   const recorded = recordedHere(ctx);
   if (it?.kind !== 'repair' || recorded?.isHeld !== true) return undefined;
-  const problem = REPLICATION_ERRORS[recorded.isProtected === true ? 'divergenceProtected' : 'divergenceHeld']({
+  const error =
+    recorded.isProtected === true ? DAMAGED_WAL_ERRORS.divergenceProtected : REPLICATION_ERRORS.divergenceHeld;
+  const problem = error({
     reason: it.why,
     member: ctx.me,
     id: recorded.id,

@@ -1,6 +1,6 @@
 // Decides what a member does in an election while its WAL is in doubt: it completes that WAL from the others before it
 // votes (docs/adr/0040-elections-count-readable-wal.md).
-import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
+import { DAMAGED_WAL_ERRORS } from '../../../../errors/damaged-wal.ts';
 import { containsName, currentVotes, syncSetOf } from '../../../election/sync-set.ts';
 import { lacksRecord } from '../../../election/wal-evidence.ts';
 import type { ClusterView } from '../../../model/cluster.ts';
@@ -172,7 +172,7 @@ function waitWhileShort(ctx: Context, { view, standby }: Vacant): Ruling | undef
   const needed = shortfallOf(ctx, view, standby);
   if (needed === undefined) return undefined;
   const values = { end: positionToText(positionOf(standby)), needed: positionToText(needed) };
-  return { ...asError(REPLICATION_ERRORS.confirmedWalMissing(values)), wakeInMs: LIMITS.nudgeMs };
+  return { ...asError(DAMAGED_WAL_ERRORS.confirmedWalMissing(values)), wakeInMs: LIMITS.nudgeMs };
 }
 
 function waitForPositions(ctx: Context, it: Vacant): Ruling | undefined {
@@ -202,7 +202,7 @@ function waitForUnsent(ctx: Context, it: Vacant): Ruling | undefined {
   );
   if (source === undefined || isCovered(ctx, it, source.position)) return undefined;
   const values = { end: positionToText(own), member: source.name, position: positionToText(source.position) };
-  return { ...asError(REPLICATION_ERRORS.laterWalUnsent(values)), wakeInMs: LIMITS.nudgeMs };
+  return { ...asError(DAMAGED_WAL_ERRORS.laterWalUnsent(values)), wakeInMs: LIMITS.nudgeMs };
 }
 
 /** Rule V26. A vote below what this member has confirmed would let a candidate without those commits win. */
@@ -232,6 +232,6 @@ function yieldToReadable(ctx: Context, it: Vacant): Ruling | undefined {
 export function stayReplica(ctx: Context): Ruling | undefined {
   const it = vacant(ctx);
   if (it === undefined || forcedCandidate(it.view) === ctx.me) return undefined;
-  if (isKeptAhead(ctx)) return asError(REPLICATION_ERRORS.aheadOfPrimary({ member: ctx.me }));
+  if (isKeptAhead(ctx)) return asError(DAMAGED_WAL_ERRORS.aheadOfPrimary({ member: ctx.me }));
   return waitAfterLoss(ctx) ?? waitWhileShort(ctx, it) ?? yieldToReadable(ctx, it);
 }

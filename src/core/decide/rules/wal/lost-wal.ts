@@ -1,7 +1,7 @@
 // Decides when a crashed primary's WAL is checked, and what happens if some is lost. A primary that went backwards does
 // not lead (docs/adr/0039-check-wal-before-recovery.md).
 import type { Problem } from '../../../../errors/problem.ts';
-import { REPLICATION_ERRORS } from '../../../../errors/replication.ts';
+import { DAMAGED_WAL_ERRORS } from '../../../../errors/damaged-wal.ts';
 import { probedPosition } from '../../../election/contenders.ts';
 import { jobHas } from '../../../model/job-kinds.ts';
 import type { Job } from '../../../model/job.ts';
@@ -27,7 +27,7 @@ import {
 } from '../../questions/wal/wal-state.ts';
 
 function keptAhead(ctx: Context): Ruling {
-  const problem = REPLICATION_ERRORS.aheadOfPrimary({ member: ctx.me });
+  const problem = DAMAGED_WAL_ERRORS.aheadOfPrimary({ member: ctx.me });
   const ruling = { ...asError(problem), wakeInMs: LIMITS.primaryQuietMs };
   const request = ctx.obs.requests.find(({ kind }) => kind === 'restart');
   if (request !== undefined)
