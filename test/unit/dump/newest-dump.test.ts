@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ApiCall, ApiReply } from '../../../src/api/client.ts';
+import { DUMP_ERRORS } from '../../../src/errors/features/dump.ts';
 import { finishedTask, runCtl } from '../ctl/run-ctl.ts';
 
 const PRIMARY = ':38008/';
@@ -32,4 +33,13 @@ test('another silent member does not prevent a restore, but the result names it'
   const notes = [expect.stringContaining('postgresql1')];
   expect(await restore(REPLICA, SILENT)).toMatchObject({ code: 0, printed: { notes } });
   expect((await restore(REPLICA, SILENT, '--dump', DUMP.id)).printed).not.toHaveProperty('notes');
+});
+
+test('a member without a directory for dumps has none, so it casts no doubt on the newest', async () => {
+  const reply = { ...OF_PATRONI, status: 409, feature: 'dump', body: JSON.stringify(DUMP_ERRORS.notConfigured()) };
+  for (const port of [PRIMARY, REPLICA]) {
+    const { code, isStarted, printed } = await restore(port, reply);
+    expect({ code, isStarted }).toEqual({ code: 0, isStarted: true });
+    expect(printed).not.toHaveProperty('notes');
+  }
 });

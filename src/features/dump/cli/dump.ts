@@ -94,9 +94,14 @@ async function findDumps(members: readonly Member[], session: Session): Promise<
     for (const dump of answer.status === 'fulfilled' ? answer.value.dumps : [])
       found.set(dump.id, { ...dump, members: [...(found.get(dump.id)?.members ?? []), name] });
   }
-  const isSilent = answers.map((answer) => answer.status === 'rejected' && !isUnsupported(answer.reason));
+  const isSilent = answers.map((answer) => answer.status === 'rejected' && !keepsNoDumps(answer.reason));
   const silent = members.filter((_, index) => isSilent[index]).map(({ name }) => name);
   return { dumps: [...found.values()].toSorted((a, b) => (a.id < b.id ? -1 : 1)), silent };
+}
+
+/** The member runs Patroni, or has no directory for dumps. */
+function keepsNoDumps(error: unknown): boolean {
+  return isUnsupported(error) || (error instanceof Refusal && error.problem.code === DUMP_ERRORS.notConfigured.code);
 }
 
 async function runList(named: string | undefined, flags: ListFlags, session: Session): Promise<number> {
