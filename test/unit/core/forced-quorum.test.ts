@@ -49,6 +49,7 @@ test.each<[string, Partial<ClusterView>, string]>([
   ['nobody has asked for it', { failover: view().failover }, 'V85'],
   ['it is a switchover', { failover: { value: { leader: 'b', candidate: 'a' }, revision: 60 } }, 'V85'],
   ['c is running, and may yet vote', { members: [member('a'), member('c')] }, 'V85'],
+  ['c is in crash recovery, and will vote', { members: [member('a'), member('c', { state: 'starting' })] }, 'V85'],
   ['c has voted with more WAL', { votes: [voteOf('a', 1000), voteOf('c', 1100)] }, 'V85'],
   ['c has voted with less WAL', { votes: [voteOf('a', 1000), voteOf('c', 900)] }, 'V80'],
 ])('the votes decide if %s', (_, change, rule) => {

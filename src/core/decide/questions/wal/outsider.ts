@@ -1,7 +1,10 @@
 // Whether only a manual failover can make a member the leader, because the votes of the sync set cannot.
 import { containsName, currentVotes, syncSetOf } from '../../../election/sync-set.ts';
-import type { ClusterView } from '../../../model/cluster.ts';
+import type { ClusterView, MemberState } from '../../../model/cluster.ts';
 import { forcedCandidate } from './wal-state.ts';
+
+/** A member in one of these states takes part in the election, at the latest when its recovery ends. */
+const WILL_VOTE: ReadonlySet<MemberState> = new Set(['running', 'starting', 'restarting']);
 
 /** The member may lack acknowledged commits, and no vote will show that it has them. False without synchronous replication. */
 export function isOutsider(view: ClusterView, name: string): boolean {
@@ -13,7 +16,7 @@ export function isOutsider(view: ClusterView, name: string): boolean {
 function isForcedWithoutQuorum(view: ClusterView, name: string): boolean {
   const { leader, quorum } = view.sync.value;
   if (view.leader !== undefined || forcedCandidate(view) !== name || leader === name) return false;
-  const running = view.members.filter(({ data }) => data.state === 'running');
+  const running = view.members.filter(({ data }) => WILL_VOTE.has(data.state));
   const present = [name, ...[...running, ...currentVotes(view)].map((each) => each.name)];
   return syncSetOf(view).filter((each) => containsName(present, each)).length <= quorum;
 }
