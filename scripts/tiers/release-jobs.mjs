@@ -32,6 +32,12 @@ export const RELEASE_JOBS = [
   'debian-13/sync/crashes',
   'sync/unchecked-wal',
   'debian-13/sync/strict-last-standby',
+  // Capabilities whose real-cluster tests are too slow for `npm test -- --all`.
+  'debian-13/admin/secure-cluster',
+  'debian-13/alerts/rules',
+  'routing/drivers',
+  'setup/installed',
+  'debian-13/setup/scripts',
   // Quorum mode, which is setup's default for three nodes.
   'debian-13/setup/quorum-mode',
   'debian-13/sync/double-failure',

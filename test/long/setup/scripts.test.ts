@@ -1,4 +1,4 @@
-// Setup's scripts in real bash, as far as they need no systemd. test/long/setup runs them all on machines.
+// Setup's scripts in real bash, as far as they need no systemd. The other jobs here run them all on machines.
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';

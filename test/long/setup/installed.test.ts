@@ -1,4 +1,4 @@
-// What the probe, an adoption and an update read from a running cluster. Changing the hosts needs systemd: see test/long/setup.
+// What the probe, an adoption and an update read from a running cluster. Changing the hosts needs systemd, as in the other jobs here.
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { InstalledCluster, installedMissing } from '../../../lab/installed/cluster.ts';
