@@ -4,7 +4,7 @@ import type { ClusterView, MemberState } from '../../../model/cluster.ts';
 import { forcedCandidate } from './wal-state.ts';
 
 /** A member in one of these states takes part in the election, at the latest when its recovery ends. */
-const WILL_VOTE: ReadonlySet<MemberState> = new Set(['running', 'starting', 'restarting']);
+const WILL_VOTE: ReadonlySet<string> = new Set<MemberState>(['running', 'starting', 'restarting']);
 
 /** The member may lack acknowledged commits, and no vote will show that it has them. False without synchronous replication. */
 export function isOutsider(view: ClusterView, name: string): boolean {
