@@ -8,7 +8,7 @@ import type { FollowTarget, Job, JobFacts, JobOutcome, JobProgress, ServerSettin
 import type { LocalPostgres, PrimaryStatus, StandbyStatus } from '../../src/core/model/local-postgres.ts';
 import { Redacted } from '../../src/core/model/redacted.ts';
 import type { Problem } from '../../src/errors/problem.ts';
-import { processesIn } from '../../src/local/process/processes.ts';
+import { argumentsOf, processesIn } from '../../src/local/process/processes.ts';
 import { LocalServer } from '../../src/postgres/local-server.ts';
 import type { PostgresOptions } from '../../src/postgres/access/base/options.ts';
 import type { SystemAccount } from '../../src/system/as-account.ts';
@@ -209,7 +209,7 @@ export class PostgresMember {
   async close(): Promise<void> {
     await this.server.kill(5_000);
     this.server.close();
-    const left = processesIn(this.options.dataDir);
+    const left = processesIn(this.options.dataDir).map((pid) => `${pid} (${argumentsOf(pid).join(' ').trim()})`);
     if (left.length > 0) throw new Error(`${left.join(', ')} still work in ${this.options.dataDir}`);
   }
 }
