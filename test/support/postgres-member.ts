@@ -209,7 +209,11 @@ export class PostgresMember {
   async close(): Promise<void> {
     await this.server.kill(5_000);
     this.server.close();
-    const left = processesIn(this.options.dataDir).map((pid) => `${pid} (${argumentsOf(pid).join(' ').trim()})`);
+    // A killed process has no arguments while the kernel frees its memory, and keeps its directory until then.
+    const left = processesIn(this.options.dataDir).flatMap((pid) => {
+      const command = argumentsOf(pid).join(' ').trim();
+      return command === '' ? [] : [`${pid} (${command})`];
+    });
     if (left.length > 0) throw new Error(`${left.join(', ')} still work in ${this.options.dataDir}`);
   }
 }
