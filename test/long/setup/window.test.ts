@@ -34,6 +34,7 @@ interface Page {
   readonly alert: string;
   readonly status: string;
   readonly summary: string;
+  readonly started_at: string;
 }
 
 describe.skipIf(machinesMissing())('a maintenance window', { timeout: 600_000 }, () => {
@@ -136,6 +137,7 @@ describe.skipIf(machinesMissing())('a maintenance window', { timeout: 600_000 },
     const automatic = await onAll('apt-mark showauto');
     const primary = await lab.leader(1);
     await load.check();
+    const beganMs = Date.now();
     await onAll(`rm -f ${PAGES}`);
     await closed();
     const { lost, summary } = await load.check();
@@ -153,7 +155,9 @@ describe.skipIf(machinesMissing())('a maintenance window', { timeout: 600_000 },
     expect((await turns(1))[0]).toMatchObject({ detail: `pg${primary}`, state: 'succeeded' });
     expect(await client.sql("DO 'BEGIN END'; SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 8, 1)")).toBe('2');
     expect(await onAll('apt-mark showauto')).toEqual(automatic);
-    expect((await pages()).filter(({ status }) => status === 'firing')).toEqual([message]);
+    // The member that the previous test stopped may rightly be reported, and that message can arrive late.
+    const isEarlier = ({ alert, started_at: at }: Page) => alert === 'member_down' && Date.parse(at) < beganMs;
+    expect((await pages()).filter((each) => each.status === 'firing' && !isEarlier(each))).toEqual([message]);
   });
 
   it('stops at a broken package on the first node, and pages', async () => {
