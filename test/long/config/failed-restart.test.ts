@@ -14,6 +14,6 @@ test('a restart of all members stops at the first that does not start again', as
   const { code, stdout, stderr } = await second.ctl('restart', 'demo', '--force');
   expect(stdout).toContain('Failed: restart for member a, status code=503, (restart failed)');
   expect(stderr).toContain('KN2292: did not restart b');
-  expect([code, await second.sql(STARTED)]).toEqual([0, started]);
+  expect([code, await second.sql(STARTED)]).toEqual([1, started]);
   expect(await cluster.primary(90_000, cluster.member('a'))).toBe(second);
 });

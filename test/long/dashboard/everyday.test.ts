@@ -52,10 +52,12 @@ describe.skipIf(chromiumMissing !== undefined)('the dashboard', () => {
     ];
     const { page } = await visit(cluster);
     await page.getByRole('link', { name: /Failover from pg2 to pg1.*by bob/ }).click();
-    const reloads = Array.from({ length: 100 }, (_, at) =>
+    const reloads = Array.from({ length: 200 }, (_, at) =>
       event('request.answered', endMs + 1 + at, 'POST /reload: 202'),
     );
-    cluster.events = [...failoverEvents(endMs), ...reloads];
+    // A failover within seconds of the crash counts as automatic even without the audit.
+    const [crash, ...rest] = failoverEvents(endMs);
+    cluster.events = [{ ...crash, wallAt: new Date(endMs - 20_000).toISOString() }, ...rest, ...reloads];
     await page.getByText('no longer in the audit').waitFor();
     cluster.events = [event('request.answered', endMs - 5 * MINUTE_MS, 'POST /reload: 202'), ...cluster.events];
     await page.getByText('Kornak, automatically').waitFor();
