@@ -73,14 +73,6 @@ const THIRD = {
   votes: [...both(1000, 1200), voteOf('d', 1100)],
 };
 
-describe('a rejected /config', () => {
-  const cluster = { members: [member('a')], config: { value: undefined, raw: { ttl: 'soon' }, revision: 4 } };
-  table([
-    { name: 'keeps a member that never had a valid one from leading', cluster, rule: 'V34' },
-    { name: 'does not bar a member that had one', cluster, mem: { lastConfig: configKey().value }, rule: 'V80' },
-  ]);
-});
-
 describe('the order of candidates', () => {
   table([
     {

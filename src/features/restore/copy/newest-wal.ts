@@ -87,7 +87,7 @@ async function whyUnconfirmed(
   const { status } = await probeMember(primary, context, { budgetMs: STATUS_MS });
   const answer = await askToArchive(local, primary);
   const cause = causeOf(answer);
-  if (answer.kind === 'succeeded' && !answer.value) return cause;
+  if (isRefusal(answer)) return cause;
   const waits = answer.kind === 'failed' && request.accept_archive_end !== true;
   let position = status?.lsn ?? (answer.kind === 'succeeded' ? primary.data.xlogLocation : undefined);
   if (waits) position ??= await nextPublishedPosition(local, original, request);
@@ -140,6 +140,11 @@ async function askToArchive({ context }: Instance, primary: Member): Promise<Res
     context.log.log('WARNING', `could not archive the current WAL: ${reasonOf(error)}`);
     return failed(reasonOf(error));
   }
+}
+
+/** The primary has answered that it could not archive its segment. */
+function isRefusal(answer: Result<boolean>): boolean {
+  return answer.kind === 'succeeded' && !answer.value;
 }
 
 function causeOf(answer: Result<boolean>): string | undefined {
