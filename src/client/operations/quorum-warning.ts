@@ -11,7 +11,7 @@ export function quorumWarnings({ leader, sync }: ClusterView, candidate: Member)
   return [
     {
       message: `${others.join(' or ')} may have acknowledged commits that ${candidate.name} lacks. This failover loses them${condition} if that member cannot vote.`,
-      hint: 'run "kornakctl recover --plan" to see which member must return for a failover without loss; one that is still starting is awaited, unless you stop its agent',
+      hint: 'run "kornakctl recover --plan" to see which member must return for a failover without loss; if that member is still starting, the failover waits for it',
     },
   ];
 }
