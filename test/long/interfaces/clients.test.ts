@@ -129,7 +129,7 @@ withOthers('Prometheus scrapes every member', async () => {
     'sum(patroni_primary{scope="demo"})': 1,
     'sum(patroni_sync_standby)': 1,
     'sum(patroni_postgres_streaming)': 2,
-    'max(patroni_version)': 40_104,
+    'max(patroni_version)': 50_000,
     'count(time() - patroni_postmaster_start_time < 3600)': 3,
     'count(kornak_lease_margin_seconds > 0)': 1,
     'sum(kornak_guard_state{state="armed"})': 1,
