@@ -27,7 +27,7 @@ export class Stranger {
       const target = `host=${host} port=${port} user=postgres dbname=postgres connect_timeout=5`;
       const { code, stderr } = await this.#run(`psql -Xw '${target}' -c 'SELECT 1'`);
       if (code === 0) return 'open';
-      return /password|authentication failed|pg_hba/.test(stderr) ? 'login' : 'nothing';
+      return /password|authentication failed|pg_hba|login rejected/.test(stderr) ? 'login' : 'nothing';
     }
     const { scheme, path, body } = protocol;
     const request = `${body === undefined ? '' : `--data '${body}'`} ${scheme}://${host}:${port}${path}`;
