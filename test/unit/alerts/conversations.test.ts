@@ -102,6 +102,14 @@ test.each<[string, Story, readonly RegExp[]]>([
     ],
     [/^30 \[WARNING]/, /^1000 \[RESOLVED] main: member down \(b\); 1 still open$/],
   ],
+  [
+    'a lost member leads the warnings whose cause is no longer known',
+    [
+      ['member_down', 'b', 0],
+      ['etcd_member_down', '', 15],
+    ],
+    [/^30 \[WARNING] main: member down \(b\), and 1 more$/],
+  ],
   ['a failover alone is sent after 30 s', [['failover', '', 60, 660]], [/^90 \[INFO] main: failover happened$/]],
   [
     'a failover within a conversation is sent as quickly, and not as "resolved"',

@@ -1,6 +1,6 @@
 // The text of a message about several alerts. The most urgent one is given in full, and each other one gets a line.
 import { CONDITIONS } from '../../health/catalog.ts';
-import { byCause, type Finding, keyOf } from '../../health/verdict.ts';
+import { byCause, type Finding, keyOf, urgencyOf } from '../../health/verdict.ts';
 import { type Digest, isCritical, isEvent, isNewFailover, isOpen } from '../ledger/conversations.ts';
 import type { Incident } from '../ledger/ledger.ts';
 import { isActive, plainSummary } from '../ledger/transitions.ts';
@@ -33,7 +33,7 @@ export function digestNotification(
   const mainEnded = ended.find((each) => isCritical(each) || each.alert === 'member_down') ?? ended[0];
   // A new problem or a failover must not be hidden below the subject "resolved".
   const lead =
-    active.find(({ alert }) => CONDITIONS[alert].severity !== 'info') ??
+    mainProblem(groups.map(({ cause }) => cause)) ??
     active.find(({ alert }) => alert === 'failover') ??
     mainEnded ??
     active[0] ??
@@ -60,6 +60,16 @@ export function digestNotification(
     ...notificationOf({ incident: lead, status: isActive(lead) ? 'firing' : 'resolved' }, sender, findings),
     conversation: { id: (incidents[0] ?? lead).id, subject: subjectEnd(lead, all, incidents), lines },
   };
+}
+
+/**
+ * `causes` has the most urgent first. A lost member comes before its equals, because its machine may have returned while the
+ * message waited. The alerts that it caused are then still open, but no longer name their cause.
+ */
+function mainProblem<Item extends Incident>(causes: readonly Item[]): Item | undefined {
+  const first = causes.find(({ alert }) => CONDITIONS[alert].severity !== 'info');
+  if (first === undefined) return undefined;
+  return causes.find((each) => each.alert === 'member_down' && urgencyOf(each) === urgencyOf(first)) ?? first;
 }
 
 /** The name is the one that the runbook and silences use. */
