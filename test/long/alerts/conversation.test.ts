@@ -42,7 +42,7 @@ describe.skipIf(installedMissing() !== undefined)('a machine that loses power', 
     await cluster.remove();
   });
 
-  /** Returns the title of the one incident, once the machine is back and all its alerts have ended. */
+  /** Returns the title of the one incident, once the machine is back and every channel knows that. */
   async function incidentAbout(node: InstalledNode): Promise<string | undefined> {
     posted.length = 0;
     await node.cut();
@@ -56,6 +56,8 @@ describe.skipIf(installedMissing() !== undefined)('a machine that loses power', 
     };
     await until('the incident is resolved', () => at('/pager').some(({ payload }) => payload === undefined), 120_000);
     await until('all alerts have ended', isOver, 120_000);
+    const isLast = ({ text }: Posted): boolean => text.includes('[RESOLVED]') && !text.includes('till open');
+    await until('the chat hears that it is over', () => at('/chat').some(isLast), 180_000);
     expect(new Set(at('/pager').map((each) => each.dedup_key)).size, JSON.stringify(at('/pager'))).toBe(1);
     return at('/pager')[0]?.payload?.summary;
   }
@@ -64,8 +66,7 @@ describe.skipIf(installedMissing() !== undefined)('a machine that loses power', 
     const primary = await cluster.primary();
     const replica = cluster.nodes.find((node) => node !== primary) ?? primary;
     const incident = await incidentAbout(replica);
-    const chat = await until('the chat has a message', () => at('/chat')[0]);
-    for (const text of [incident, at('/hook')[0]?.text, chat.text]) {
+    for (const text of [incident, at('/hook')[0]?.text, at('/chat')[0]?.text]) {
       expect(text).toContain(`member down (${replica.name})`);
       expect(text).toContain(`no failover happened, and the primary is ${primary.name}`);
     }
@@ -74,9 +75,6 @@ describe.skipIf(installedMissing() !== undefined)('a machine that loses power', 
   test('is named with its successor, in at most four messages to a chat, if it is the primary', async () => {
     const primary = await cluster.primary();
     const incident = await incidentAbout(primary);
-    const isOver = ({ text }: Posted): boolean => text.includes('[RESOLVED]') && !text.includes('till open');
-    await until('the chat hears that it is over', () => at('/chat').some(isOver), 180_000);
-
     const texts = at('/chat').map(({ text }) => text);
     const failover = `${(await cluster.primary()).name} took over from ${primary.name}`;
     const firing = at('/hook').filter(({ status }) => status === 'firing');
