@@ -89,6 +89,9 @@ test('leaked locks raise a warning, and a primary whose lock table is full hands
   await leak(7_000);
   expect((await nextFiring(http, 'lock_table_filling', primary)).summary).toContain(holder);
   await expect(leak(1e5)).rejects.toMatchObject({ code: '53200' });
+  // Another session may have held an entry at that moment, and one free entry is enough for a login.
+  const leaking = setInterval(() => void failureOf(leak(1e5)), 1_000);
+  onTestFinished(() => clearInterval(leaking));
   expect((await nextFiring(http, 'failover')).summary).toContain(
     `out of shared memory: the lock table is full, and ${holder}`,
   );
