@@ -6,6 +6,7 @@ import { until } from '../../../src/local/wait.ts';
 import { clusterFile, SetupLab } from '../../support/setup-lab.ts';
 import { runSection } from './page.ts';
 
+const CTL = 'kornakctl -c cluster.yml';
 const VOLUME = '/var/lib/postgresql';
 const FILE = clusterFile([1, 2, 3], 'databases: {shop: {owner: shop}}\nalerts: {collect_interval: 5}');
 /** It also turns the lab's small reserve off. */
@@ -51,7 +52,14 @@ test.skipIf(machinesMissing())('the runbook repairs full disks, and no row is lo
   await onAll('systemctl start --no-block kornak-etcd');
 
   await expect.soft(follow('3. Release the reserve')).resolves.toContain('TRUNCATE');
-  for (const heading of ['4. Free space', '5. Check the cluster']) await until(heading, () => follow(heading), 90_000);
+  await until('space is freed', () => follow('4. Free space'), 90_000);
+  // This cluster has no archive, so a former primary may lack the WAL that it needs after its rewind.
+  const checkCluster = async () => {
+    const advice = /KN5240.*"kornakctl (reinit shop pg\d --remove-data)"/.exec(await lab.operator.run(`${CTL} list`));
+    if (advice !== null) await lab.operator.run(`${CTL} ${advice[1]} --force --wait`);
+    return follow('5. Check the cluster');
+  };
+  await until('all members stream', checkCluster, 180_000);
   await client.acknowledges();
   expect(await client.lost()).toEqual([]);
   await reservesExist();
