@@ -83,7 +83,7 @@ test('replica_lagging', async () => {
   process.kill(pid, 'SIGSTOP');
   await primary.sql("select pg_logical_emit_message(true, 'test', repeat('x', 3000000))");
   expect((await firing).summary).toContain(`behind ${primary.name}`);
-  await expectCheck(1, `replica lagging (${replica.name})`);
+  await expectCheck(1, `replica_lagging (${replica.name})`);
   process.kill(pid, 'SIGCONT');
   await expectResolved(http, await firing);
 });
@@ -122,7 +122,7 @@ test('archiving_failing, which is retried while the receiver returns errors', as
   // The second notification is channel_failing, once that has fired.
   expect(listed).toMatch(/^\| webhook +\| a +\| .* \| failing +\| [12] /m);
   expect(listed).toContain('webhook on a: HTTP 503: try later');
-  await expectCheck(2, 'archiving failing');
+  await expectCheck(2, 'archiving_failing');
   http.respond = respond;
   await rm(flag);
   await writeWal(1);
@@ -186,7 +186,7 @@ test('etcd_unreachable, without "no primary" while failsafe mode keeps the prima
   const firing = nextFiring(http, 'etcd_unreachable');
   await cluster.etcd.stop();
   await firing;
-  await expectCheck(2, 'etcd unreachable');
+  await expectCheck(2, 'etcd_unreachable');
   expect((await cluster.ctl('alerts', 'list')).stdout).toMatch(/^CRITICAL etcd_unreachable since/);
   await cluster.etcd.heal();
   await expectResolved(http, await firing);
@@ -223,7 +223,7 @@ test('multiple_primaries, while the second one has no agent and after that has r
   await until('its agent reports a primary', async () =>
     (await replica.api('/patroni')).text.includes('"role": "primary"'),
   );
-  await expectCheck(2, 'more than one primary');
+  await expectCheck(2, 'multiple_primaries');
   expect(http.notifications()).not.toContainEqual(
     expect.objectContaining({ id: (await firing).id, status: 'resolved' }),
   );
