@@ -155,9 +155,11 @@ export class LocalServer implements Postgres {
     const deadline = deadlineIn(this.#options.clock, budgetMs);
     await this.#endLeftOvers(deadline);
     const before = this.#postmaster.find();
-    const [data, first] = await Promise.all([this.#data(before, deadline), this.#sql(before, deadline)]);
+    const [early, first] = await Promise.all([this.#data(before, deadline), this.#sql(before, deadline)]);
     // The pid file that was just read may reveal a new postmaster. The status of one that has exited no longer applies.
     const postmaster = this.#postmaster.find();
+    // A running server's pg_control may come from the cache, and could hide the crash of a member that was just promoted.
+    const data = before !== undefined && postmaster === undefined ? await this.#data(undefined, deadline) : early;
     const status = isSameProcess(before, postmaster) ? first : await this.#sql(postmaster, deadline);
     const sql = this.#refused.filter(status, await this.#trouble.lookAgain(deadline));
     if (postmaster !== undefined && sql.kind === 'seen') this.#catchUp.consider(postmaster, sql.value);
@@ -172,8 +174,6 @@ export class LocalServer implements Postgres {
     this.#considerShutdown(server);
     const work = this.#work.consider({ postmaster, sql, starting: starting || this.#refusesConnections });
     const hasCrashed = postmaster === undefined && isCrashedPrimary(data);
-    // The pid file may have been read before the postmaster exited.
-    if (hasCrashed && before !== undefined) await this.#look(deadline).catch(() => undefined);
     return {
       data,
       postmaster,

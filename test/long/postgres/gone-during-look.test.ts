@@ -17,7 +17,7 @@ beforeAll(async () => {
 });
 afterAll(() => bench.close());
 
-/** A copy of PostgreSQL's program directory in which pg_controldata waits until `gate` exists. */
+/** A copy of PostgreSQL's program directory in which pg_controldata reads its file, and then waits until `gate` exists. */
 async function gatedPrograms(gate: string): Promise<string> {
   const found = await findBinaries({}, deadlineIn(realClock, 5_000));
   if (found.kind === 'missing') throw new Error(found.why);
@@ -25,12 +25,12 @@ async function gatedPrograms(gate: string): Promise<string> {
   const dir = bench.directory('programs');
   for (const name of readdirSync(from).filter((each) => each !== 'pg_controldata'))
     symlinkSync(join(from, name), join(dir, name));
-  const script = `#!/bin/sh\nwhile [ ! -e '${gate}' ]; do sleep 0.02; done\nexec '${from}/pg_controldata' "$@"\n`;
+  const script = `#!/bin/sh\n'${from}/pg_controldata' "$@"\nwhile [ ! -e '${gate}' ]; do sleep 0.02; done\n`;
   writeFileSync(join(dir, 'pg_controldata'), script, { mode: 0o755 });
   return dir;
 }
 
-test('the status of a server that exits during an observation is not reported', async () => {
+test('a server that exits during an observation is reported as it was at its exit', async () => {
   const { postmaster } = await a.observe();
   if (postmaster === undefined) throw new Error('PostgreSQL does not run');
   a.server.close();
@@ -41,11 +41,13 @@ test('the status of a server that exits during an observation is not reported', 
     const answered = `SELECT count(*)::int AS answered FROM pg_stat_activity
       WHERE application_name = 'Kornak heartbeat' AND state = 'idle' AND now() - state_change > '0.3 s'`;
     await eventually('it has answered', async () => (await a.sql(answered))[0]?.['answered'] === 1);
+    await a.sql('CHECKPOINT');
+    const [last] = await a.sql(`SELECT (checkpoint_lsn - '0/0')::text AS lsn FROM pg_control_checkpoint()`);
     process.kill(postmaster.pid, 'SIGKILL');
     await eventually('it is gone', () => !isAlive(postmaster));
     writeFileSync(gate, '');
     const look = await looking;
-    expect(look.data.kind).toBe('cluster');
+    expect(look.data).toMatchObject({ kind: 'cluster', control: { checkpointLsn: BigInt(String(last?.['lsn'])) } });
     expect(look.postmaster).toBeUndefined();
     expect(look.sql).toEqual(unknown('PostgreSQL is not running'));
   } finally {
