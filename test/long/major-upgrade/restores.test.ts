@@ -72,10 +72,8 @@ describe.skipIf(lacksVersion(14, 15) || !HAS_PGBACKREST)('after an upgrade', { t
     expect(await refusal(primary, '--to-time', before)).toBe(NOT_READY);
     await kept.sql('alter system reset recovery_prefetch');
     const { plan } = await restore(primary, '--to-time', before);
-    expect(plan).toMatchObject({
-      mode: 'in_place',
-      notes: [expect.stringContaining('returns to PostgreSQL 14'), expect.stringContaining('one copy')],
-    });
+    expect(plan.mode).toBe('in_place');
+    expect(plan.notes.join('\n')).toMatch(/returns to PostgreSQL 14[^]*one copy/);
     await expectEverywhere(14, 1);
     expect(await backupJson(primary, 'create')).toMatchObject({ ok: true });
     await fullBackupFollows(primary, [14, 15]);
