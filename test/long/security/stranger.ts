@@ -24,10 +24,11 @@ export class Stranger {
   /** `host` may be the directory of a Unix socket. */
   async reception(host: string, port: number, protocol: Protocol): Promise<Reception> {
     if (protocol === 'postgres') {
-      const target = `host=${host} port=${port} user=postgres dbname=postgres connect_timeout=5`;
-      const { code, stderr } = await this.#run(`psql -Xw '${target}' -c 'SELECT 1'`);
-      if (code === 0) return 'open';
-      return /password|authentication failed|pg_hba|login rejected/.test(stderr) ? 'login' : 'nothing';
+      // PgBouncer rejects the superuser without asking, so only the application's user shows that it wants a password.
+      const superuser = await this.#login(host, port, 'postgres');
+      const application = await this.#login(host, port, 'shop');
+      if (superuser.code === 0 || application.code === 0) return 'open';
+      return /password|authentication failed|pg_hba/.test(application.stderr) ? 'login' : 'nothing';
     }
     const { scheme, path, body } = protocol;
     const request = `${body === undefined ? '' : `--data '${body}'`} ${scheme}://${host}:${port}${path}`;
@@ -57,6 +58,13 @@ export class Stranger {
     const { stdout } = await this.#run('ss --no-header --listening --tcp --numeric');
     const ports = [...stdout.matchAll(/:(\d+)\s/g)].map(([, port]) => Number(port));
     return [...new Set(ports)].toSorted((a, b) => a - b);
+  }
+
+  /** `name` is the user and the database. */
+  #login(host: string, port: number, name: string): Promise<RunResult> {
+    return this.#run(
+      `psql -Xw 'host=${host} port=${port} user=${name} dbname=${name} connect_timeout=5' -c 'SELECT 1'`,
+    );
   }
 
   #run(command: string): Promise<RunResult> {
