@@ -1,11 +1,11 @@
-// Brings back a dropped table with `restore --table`, and then with a restore of the whole cluster, while a client writes.
+// Takes a backup. Then brings back a dropped table with `restore --table`, and with a restore of the whole cluster, while a client writes.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bootstrapWithBackups } from '../../lab/backup/repository.ts';
 import type { Member } from '../../src/local/cluster/member.ts';
 import { runChecked } from '../../src/local/process/run.ts';
 import { until } from '../../src/local/wait.ts';
 import { BenchCluster } from '../cluster.ts';
-import { type GrowthParts, record, type Trial } from './trial.ts';
+import { type GrowthParts, record, timed, type Trial } from './trial.ts';
 
 const SLOW_MS = 1_800_000;
 const TARGET = 'before';
@@ -31,6 +31,8 @@ async function measure(trial: Trial): Promise<void> {
     const rows = await fill(leader, trial.size);
     const [sizes = {}] = await leader.sql(SIZES);
     record(trial, 'sizes', { databaseMB: Number(sizes['all']), tableMB: Number(sizes['table']) });
+    await timed(trial, 'full backup', () => kornakctl(leader, 'backup', 'create'));
+    await leader.sql(`select pg_create_restore_point('${TARGET}')`);
     const timeRestore = async (step: string, ...flags: readonly string[]): Promise<void> => {
       await leader.sql('drop table coupons cascade');
       const figures = await whileWriting(leader, () =>
@@ -52,7 +54,7 @@ function kornakctl(member: Member, ...args: readonly string[]): Promise<string> 
   return runChecked(member.product.ctl(member.file, ...args), { timeoutMs: SLOW_MS });
 }
 
-/** Takes a backup, and returns the number of coupons. */
+/** Returns the number of coupons. */
 async function fill(leader: Member, sizeMb: number): Promise<number> {
   const rows = Math.round(sizeMb * SHARE * ROWS_PER_MB);
   const note = 'repeat(md5(n::text), 6)';
@@ -66,8 +68,6 @@ async function fill(leader: Member, sizeMb: number): Promise<number> {
   );
   await leader.sql('vacuum (freeze, analyze)', [], SLOW_MS);
   await until('backups are ready', async () => (await leader.api('/kornak/backup/backups')).status === 200, SLOW_MS);
-  await kornakctl(leader, 'backup', 'create');
-  await leader.sql(`select pg_create_restore_point('${TARGET}')`);
   return rows;
 }
 
@@ -89,7 +89,7 @@ async function whileWriting(
     }
     return gapMs;
   };
-  const timed = work().then(() => performance.now() - startMs);
-  const [commandMs, gapMs] = await Promise.all([timed.finally(() => ended.abort()), write()]);
+  const duration = work().then(() => performance.now() - startMs);
+  const [commandMs, gapMs] = await Promise.all([duration.finally(() => ended.abort()), write()]);
   return { commandMs, gapMs };
 }
