@@ -1,5 +1,4 @@
 // The trial of settings with huge_pages=on. PostgreSQL is real, and files stand in for the kernel's counts in /proc and /sys.
-import { spawnSync } from 'node:child_process';
 import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -22,6 +21,7 @@ interface Host {
   readonly hidesServer?: true;
 }
 
+const FROM_DEBIAN = [15, 19];
 const ON = { huge_pages: 'on' };
 const OFF = { huge_pages: 'off' };
 
@@ -114,16 +114,15 @@ describeVersions(SUPPORTED_VERSIONS, 'PostgreSQL %d', (version) => {
     expect((await trial(host, former, change))?.outcome).toBe(outcome);
   });
 
-  test.for<[string, Host, TrialLine['outcome']]>([
-    ['1GB', { pages: 600, held: 40 }, 'refused'],
-    ['1GB', { pages: 0, gigabytePages: 1 }, 'passed'],
-    ['16MB', { pages: 600 }, 'refused'],
-  ])('huge_page_size=%s on %j: %s', async ([size, host, outcome], { skip }) => {
-    const { binDir, dataDir } = member.options;
-    const asked = spawnSync(`${binDir}/postgres`, ['-C', 'port', '-D', dataDir, `--huge_page_size=${size}`]);
-    skip(asked.status !== 0, 'version 13 lacks this parameter, and the builds of conda-forge accept only 0');
-    expect((await trial(host, OFF, { ...ON, huge_page_size: size }))?.outcome).toBe(outcome);
-  });
+  // Version 13 lacks this parameter, and the builds of conda-forge accept only 0.
+  if (FROM_DEBIAN.includes(version))
+    test.for<[string, Host, TrialLine['outcome']]>([
+      ['1GB', { pages: 600, held: 40 }, 'refused'],
+      ['1GB', { pages: 0, gigabytePages: 1 }, 'passed'],
+      ['16MB', { pages: 600 }, 'refused'],
+    ])('huge_page_size=%s on %j: %s', async ([size, host, outcome]) => {
+      expect((await trial(host, OFF, { ...ON, huge_page_size: size }))?.outcome).toBe(outcome);
+    });
 
   test('the need is that of a real server with the same settings', async () => {
     const [row] = await member.sql(
