@@ -245,6 +245,8 @@ export class LocalServer implements Postgres {
       return { kind: 'done', facts };
     });
     this.#jobKind = undefined;
+    // The cached pg_control is that of a standby or a stopped server, and would hide a crash of the new primary.
+    if (jobHas(job, 'opensForWrites')) this.#directory.forget();
     this.#lostFiles.endJob(job, outcome);
     if (outcome.kind === 'done' && jobHas(job, 'replacesData'))
       await this.#trouble.forgetLog(deadlineIn(clock, LOOK_MS));

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
@@ -61,6 +61,8 @@ describe('promotion', () => {
   test('the new timeline is above the claimed one, and a replica follows it', async () => {
     const asked: string[] = [];
     const mayPromote = async (): Promise<boolean> => {
+      // A busy standby keeps writing pg_control, so the agent has read it recently.
+      utimesSync(join(b.options.dataDir, 'global/pg_control'), new Date(), new Date());
       asked.push((await b.standbyStatus()).kind);
       return true;
     };
@@ -69,6 +71,8 @@ describe('promotion', () => {
     expect(facts.promotion?.openMs).toBeGreaterThanOrEqual(facts.promotion?.sentMs ?? Number.NaN);
     expect(asked).toEqual(['standby']);
     expect(await b.primaryStatus()).toMatchObject({ kind: 'primary', timeline: 5 });
+    // If it crashed now on a disk that does not respond, this would be all that the agent knows.
+    expect((await b.observe()).data).toMatchObject({ control: { state: 'in production' } });
     expect((await b.server.timelineHistory()).map(({ timeline }) => timeline)).toEqual([1]);
     expect(readFileSync(join(b.options.dataDir, 'postgresql.conf'), 'utf8')).not.toContain('primary_conninfo');
     await b.server.createSlot('c', 3_000);

@@ -19,10 +19,17 @@ export const CONTROL_FRESH_MS = 5_000;
 const FILE_CLOCK_TICK_MS = 50;
 const ENTRIES_SHOWN = 5;
 
+interface CachedControl {
+  /** The file's modification time, unless that was too recent to identify its contents. */
+  readonly writtenMs: number | undefined;
+  readonly askedMs: number;
+  readonly file: ControlFile;
+}
+
 /** Reports the state of the data directory. Reads pg_control only if it has changed. */
 export class DataDirectoryReader {
   readonly #options: PostgresOptions;
-  #last: { readonly writtenMs: number; readonly askedMs: number; readonly file: ControlFile } | undefined;
+  #last: CachedControl | undefined;
   /** The cluster for which decoding pg_control has given the same result as pg_controldata. */
   #systemId: string | undefined;
 
@@ -44,7 +51,7 @@ export class DataDirectoryReader {
     return { kind: 'cluster', control: file.value.control, standbySignal: hasSignal, backupLabel: hasBackupLabel };
   }
 
-  /** The cached result includes what was read from pg_wal, which may have been missing then. */
+  /** Drops the cached result. It includes what was read from pg_wal, which may have been missing then. */
   forget(): void {
     this.#last = undefined;
   }
@@ -85,8 +92,9 @@ export class DataDirectoryReader {
     // A second write within one tick of the file system's clock would not change the modification time.
     // No write follows that of a completed shutdown so soon.
     const isShutDown = file.control.state === 'shut down';
-    const isSettled = isShutDown || Date.now() - mtimeMs > FILE_CLOCK_TICK_MS || freshWithinMs > 0;
-    this.#last = isSettled ? { writtenMs: mtimeMs, askedMs: nowMs, file } : undefined;
+    const isSettled = isShutDown || Date.now() - mtimeMs > FILE_CLOCK_TICK_MS;
+    const writtenMs = isSettled ? mtimeMs : undefined;
+    this.#last = isSettled || freshWithinMs > 0 ? { writtenMs, askedMs: nowMs, file } : undefined;
     return succeeded(file);
   }
 
