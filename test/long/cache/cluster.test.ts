@@ -8,6 +8,7 @@ import { shareCluster, START_MS_MAX, startWriter } from '../../support/cluster-f
 import { type TestCluster, type TestMember, until } from '../../support/kornak-cluster.ts';
 
 const WITHIN_MS = 120_000;
+const BLOCK_BYTES = 512;
 
 let cluster: TestCluster;
 
@@ -43,17 +44,18 @@ async function goodsFile(member: TestMember): Promise<string> {
   return join(member.dataDir, String((await member.sql(`select pg_relation_filepath('goods') as path`))[0]?.['path']));
 }
 
-function diskReadsOf(file: string): number {
+/** Rounded to whole percent, because the kernel may reclaim a page at any time. */
+function percentReadFromDisk(file: string): number {
   const before = process.resourceUsage().fsRead;
-  readFileSync(file);
-  return process.resourceUsage().fsRead - before;
+  const { length } = readFileSync(file);
+  return Math.round((100 * (process.resourceUsage().fsRead - before) * BLOCK_BYTES) / length);
 }
 
 /** Also proves that this file system shows the difference. */
 async function evict(file: string): Promise<void> {
   const drop = () => runChecked(['dd', `of=${file}`, 'oflag=nocache', 'conv=notrunc,fdatasync', 'count=0']);
   await drop();
-  expect(diskReadsOf(file)).toBeGreaterThan(0);
+  expect(percentReadFromDisk(file)).toBeGreaterThan(50);
   await drop();
 }
 
@@ -69,7 +71,7 @@ test('only the synchronous standby warms, and it does so again after a reboot', 
   await evict(file);
   standby.start();
   await until('the standby is warm again', async () => (await stateOf(standby)) === 'warm', WITHIN_MS);
-  expect(diskReadsOf(file)).toBe(0);
+  expect(percentReadFromDisk(file)).toBe(0);
   replica.start();
 }, 300_000);
 
@@ -78,7 +80,7 @@ test('a switchover warms its candidate, also an asynchronous one', async () => {
   const file = await goodsFile(replica);
   await evict(file);
   const { code, stderr } = await cluster.ctl('switchover', '--candidate', replica.name, '--force');
-  expect([code, stderr.includes('Warning'), diskReadsOf(file)]).toEqual([0, false, 0]);
+  expect([code, stderr.includes('Warning'), percentReadFromDisk(file)]).toEqual([0, false, 0]);
 });
 
 /** Each keeps a step from ending, and returns what releases it. */
