@@ -112,7 +112,10 @@ export class YamlValues {
   }
 }
 
-const DUPLICATE: YamlTrouble = { kind: 'duplicateKey', reason: 'appears more than once; using the last value' };
+const DUPLICATE: YamlTrouble = {
+  kind: 'duplicateKey',
+  reason: 'appears more than once, and the last value hides the others',
+};
 
 /** Whether JSON can hold the value without changing it. Others, such as .inf or a 20-digit number, stay the text they were. */
 function isExact(value: unknown): boolean {
