@@ -72,7 +72,7 @@ describe.skipIf(isSkipped)('from Debian 12 to 13', { timeout: 900_000 }, () => {
       await lab.apply(clusterFile(NODES, 'backup: {repository: {path: /mnt/backups}, retention: {full: 9}}\n')),
     );
     await client.startWriting();
-    await lab.operator.run(`dpkg -i ${LAB_PACKAGE}; echo 'postgresql: {require_standby: true}' >> cluster.yml`);
+    await lab.operator.run(`dpkg -i ${LAB_PACKAGE}`);
   }, BUILD_TIMEOUT_MS + 900_000);
   afterAll(async () => {
     isInserting = false;
@@ -134,6 +134,8 @@ describe.skipIf(isSkipped)('from Debian 12 to 13', { timeout: 900_000 }, () => {
   });
 
   test('a backup from Debian 12 restores, and its indexes are rebuilt again', async () => {
+    const isIdle = async () => !(await lab.node(second).run('kornakctl operations --json')).includes('"running"');
+    await until('the backup after the upgrade has finished', isIdle, 180_000);
     await lab.node(second).run('kornakctl backup drill');
     await lab.node(second).run(`kornakctl restore --to-time ${beforeRebuild} --force`);
     await client.acknowledges();
