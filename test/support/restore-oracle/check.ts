@@ -42,6 +42,9 @@ const UPDATES = `select format('update only %s set %2$I = %2$I where id <> 1', c
     and exists (select from pg_attribute where attrelid = c.oid and attname = 'id')`;
 /** An import's groups do not get what bypasses row security, which test/integration/rights checks. */
 const MAY_BYPASS = `exists (select from pg_class where relrowsecurity) and (relkind in ('v', 'm') or oid in (select inhrelid from pg_inherits))`;
+/** What the original's read-only role cannot read, such as a view that the superuser created. A staging copy keeps it closed. */
+const CLOSED = `select oid::regclass::text as name from pg_class where oid >= 16384 and relkind in ('r', 'p', 'v', 'm')
+  and not has_table_privilege('${DATABASE}_ro', oid, 'select')`;
 const TABLES = `select oid::regclass::text as name from pg_class where oid >= 16384 and relkind in ('r', 'm')`;
 
 /** The table comes last, because it changes the original. */
@@ -141,9 +144,12 @@ async function checkWhole(trial: Trial): Promise<Problems> {
 
 async function checkStaging(trial: Trial): Promise<Problems> {
   const { notes = [] } = await restore(trial, { as: 'staging', owner: 'stage' });
+  const closed = (await inDatabase(trial.lab.server, DATABASE, (query) => query(CLOSED))).map(({ name }) =>
+    String(name),
+  );
   return [
     ...(await compareCopy(trial, 'staging', notes, (key) => !LEFT_OUT.test(key) && !key.startsWith('GRANT '))),
-    ...(await wrongRights(trial, 'staging', 'stage')),
+    ...(await wrongRights(trial, 'staging', 'stage', closed)),
   ];
 }
 
@@ -246,17 +252,23 @@ async function compareCopy(
   ];
 }
 
-/** In a copy with a new owner, that role owns everything, and the copy's own groups have their rights. */
-async function wrongRights({ lab }: Trial, database: string, owner: string): Promise<Problems> {
+/** In a copy with a new owner, that role owns everything, and the copy's own groups have their rights on all but `closed`. */
+async function wrongRights(
+  { lab }: Trial,
+  database: string,
+  owner: string,
+  closed: readonly string[] = [],
+): Promise<Problems> {
   const rows = await inDatabase(lab.server, database, (query) =>
     query(
       `select oid::regclass::text as name from pg_class where oid >= 16384 and relkind in ('r', 'p', 'v', 'm')
         and (relowner <> $1::regrole or has_table_privilege('${OWNER}', oid, 'select') or has_table_privilege('${database}_ro', oid, 'insert')
-          or not (${MAY_BYPASS})
-            and not (has_table_privilege('${database}_ro', oid, 'select') and has_table_privilege('${database}_rw', oid, 'insert')))
+          or case when oid::regclass::text = any($2) then has_table_privilege('${database}_ro', oid, 'select')
+            else not (${MAY_BYPASS})
+              and not (has_table_privilege('${database}_ro', oid, 'select') and has_table_privilege('${database}_rw', oid, 'insert')) end)
       union all select pg_describe_object(classid, objid, 0) from pg_shdepend join pg_database d on d.oid = dbid
         where datname = current_database() and deptype = 'o' and refobjid <> $1::regrole`,
-      [owner],
+      [owner, closed],
     ),
   );
   return rows.map(({ name }) => `${String(name)} has the wrong owner or rights`);
