@@ -28,7 +28,7 @@ async function updateToPrevious(lab: SetupLab): Promise<void> {
   }
 }
 
-/** A cluster under writes that a release's own setup installed. The operator's machine has the newest version that can manage it. */
+/** A cluster under writes that a release's own setup installed. The operator has this version, unless that would refuse the hosts. */
 export async function installedByRelease(
   version: Parameters<typeof installRelease>[1],
   more = '',
@@ -46,8 +46,7 @@ export async function installedByRelease(
   await client.startWriting();
   await expectVersion(version);
   const isTooOld = version !== PREVIOUS_RELEASE;
-  if (isTooOld) await installRelease(lab, PREVIOUS_RELEASE, [lab.operator]);
-  else await lab.operator.run(`dpkg -i ${LAB_PACKAGE}`);
+  if (!isTooOld) await lab.operator.run(`dpkg -i ${LAB_PACKAGE}`);
   const expectNoChange = async () =>
     expect(await lab.plan(file)).toMatchObject({
       code: 0,

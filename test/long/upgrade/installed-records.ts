@@ -1,5 +1,6 @@
 // What an installed cluster stores in etcd, in its second repository and on its hosts.
 import { expect } from 'vitest';
+import { LAB_PACKAGE } from '../../../lab/machines/machines.ts';
 import type { OperationRecord } from '../../../src/core/operations/record.ts';
 import { PROBE_STATUS } from '../../../src/features/probe/status.ts';
 import { BACKUP_STATUS } from '../../../src/features/repository/status.ts';
@@ -58,7 +59,8 @@ export async function createRecords(lab: SetupLab): Promise<() => Promise<void>>
   const drills = await fireDrills();
   expect(drills).toMatchObject([{ state: 'succeeded' }]);
   const { since } = await probeHistory();
-  // The next apply may write the kept file again, so it is read now.
+  // The next apply may write the kept file again, so this version reads it now.
+  await lab.operator.run(`dpkg -i ${LAB_PACKAGE}`);
   const keptFile = `cd "$(mktemp -d)"; kornakctl setup init --from admin@${addressOf(1)} >&2; cat cluster.yml`;
   expect.soft(await lab.operator.run(keptFile)).toBe(await lab.operator.run('cat cluster.yml'));
 
