@@ -16,7 +16,7 @@ test.skipIf(machinesMissing() ?? !historyHasRelease('0.4.0'))(
       const postmasters = await cluster.postmasters();
       await cluster[step]();
       const kept = (await cluster.postmasters()).filter((each) => postmasters.includes(each));
-      // An update restarts one node after another, and apply none.
+      // The update restarts every server, and apply none.
       expect.soft(kept, step).toEqual(step === 'apply' ? postmasters : []);
     }
     await expectArchiving(lab);

@@ -14,17 +14,17 @@ interface Options extends SetupLabOptions {
   readonly prepare?: (lab: SetupLab) => Promise<string>;
 }
 
-/** This version refuses a running release before the previous one. Changes only the package, so the hosts keep the files that they have. */
-async function updateToPrevious(lab: SetupLab): Promise<void> {
-  for (const node of NODES.map((number) => lab.node(number))) {
-    await installRelease(lab, PREVIOUS_RELEASE, [node]);
-    const isUpdated = `journalctl --quiet -u kornak | grep -F 'kornak ${PREVIOUS_RELEASE}: '
-      curl -ksf https://${node.address}:8008/readiness`;
-    await until(
-      `the updated agent of ${node.name} is ready`,
-      async () => (await node.try(isUpdated)).code === 0,
-      90_000,
-    );
+/** This version replaces a release before the previous one only with an outage. The hosts keep the files that they have. */
+async function replacePackages(lab: SetupLab): Promise<void> {
+  const primary = await lab.leader(1);
+  const replicas = NODES.filter((node) => node !== primary);
+  for (const node of [...replicas, primary]) await lab.node(node).run('systemctl stop kornak');
+  await Promise.all(lab.room.machines.map((machine) => machine.run(`dpkg -i ${LAB_PACKAGE}`)));
+  const nodes = [primary, ...replicas].map((node) => lab.node(node));
+  for (const node of nodes) await node.run('systemctl start kornak');
+  for (const node of nodes) {
+    const isReady = async () => (await node.try(`curl -ksf https://${node.address}:8008/readiness`)).code === 0;
+    await until(`the updated agent of ${node.name} is ready`, isReady, 90_000);
   }
 }
 
@@ -61,11 +61,9 @@ export async function installedByRelease(
     /** The pid and start time of each node's PostgreSQL. */
     postmasters: () => onAll(POSTMASTER),
     async update(): Promise<void> {
-      if (isTooOld) {
-        await updateToPrevious(lab);
-        await lab.operator.run(`dpkg -i ${LAB_PACKAGE}`);
-      }
-      await lab.operator.run(`kornakctl setup update cluster.yml --force --package ${LAB_PACKAGE}`);
+      if (isTooOld) await replacePackages(lab);
+      else await lab.operator.run(`kornakctl setup update cluster.yml --force --package ${LAB_PACKAGE}`);
+      await client.acknowledges();
       await expectVersion(ownVersion());
     },
     async apply(): Promise<void> {
