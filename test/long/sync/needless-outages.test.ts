@@ -116,8 +116,11 @@ test('a primary whose files are back waits for its absent standby, and then star
   const { leader, replica } = await startPair(cluster);
   await cluster.synchronous();
   const writer = await startWriter(cluster);
+  // The agent must find both faults at once. After dropping the standby, it would have no successor and keep running.
+  leader.signal('SIGSTOP');
   await replica.killNode();
   await renameBase([leader], 'base', 'base.old');
+  leader.signal('SIGCONT');
   await until('the server is killed', async () => (await leader.postgresPids()).length === 0);
   await renameBase([leader], 'base.old', 'base');
   await until('the start is held', async () => (await leader.log()).includes('rule=K40'));
