@@ -18,14 +18,16 @@ test.skipIf(!HAS_PGBACKREST)(
   { timeout: 600_000 },
   async () => {
     const { cluster, leader } = await withRepository({ dcs: { kornak } });
-    const replica = cluster.member('b');
+    const replica = cluster.member(leader.name === 'a' ? 'b' : 'a');
     await leader.sql(`select pg_create_restore_point('before')`);
     await leader.sql('create table later as select generate_series(1, 100000)');
     await becomesWarm(replica);
     await ctl(leader, 'restore', '--to-name', 'before', '--force');
     await cluster.healthy(WITHIN_MS);
     await becomesWarm(replica);
-    expect(await leader.ctl('--strict-exit', 'switchover', '--candidate', 'b', '--force')).toMatchObject(PREPARED);
+    expect(await leader.ctl('--strict-exit', 'switchover', '--candidate', replica.name, '--force')).toMatchObject(
+      PREPARED,
+    );
 
     const dcs = { kornak, standby_cluster: { host: '127.0.0.1', port: replica.port } };
     const standby = await ownCluster({ scope: 'standby', members: ['s', 't'], dcs });
