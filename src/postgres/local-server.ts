@@ -173,7 +173,6 @@ export class LocalServer implements Postgres {
     this.#lostFiles.consider(server);
     this.#considerShutdown(server);
     const work = this.#work.consider({ postmaster, sql, starting: starting || this.#refusesConnections });
-    const hasCrashed = postmaster === undefined && isCrashedPrimary(data);
     return {
       data,
       postmaster,
@@ -182,7 +181,7 @@ export class LocalServer implements Postgres {
       work,
       manualPromotion: manualPromotionOf({ data, starting, work }, this.#installation.known, this.#options),
       sql,
-      exitedAfterCrash: hasCrashed && this.#postmaster.exitedByItself(),
+      exitedAfterCrash: postmaster === undefined && isCrashedPrimary(data) && this.#postmaster.exitedByItself(),
       isAheadOfPrimary: this.#ahead.isAhead,
       lostFiles: this.#lostFiles.found,
       lastError: this.#lastError,
