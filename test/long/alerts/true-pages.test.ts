@@ -96,6 +96,8 @@ describe.skipIf(installedMissing() !== undefined)('the installed cluster', { tim
 
   test('a machine that is off is no failing proxy', async () => {
     await primary.cut();
+    // The warnings that a lost machine causes wait until its key has expired.
+    await inbox.receives('member_down', { summary: new RegExp(primary.name) });
     await inbox.receives('proxy_offline', { summary: new RegExp(primary.name) });
     expect(inbox.names()).not.toContain('proxy_failing');
   });
