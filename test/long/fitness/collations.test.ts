@@ -115,7 +115,8 @@ afterAll(async () => {
 test('a replica that is cloned to a new host serves no reads, and is not synchronous', async () => {
   await publishes(c, /"reindex"/);
   await expect(inShop(c, `SELECT bt_index_check('names_pkey')`)).rejects.toMatchObject({ code: 'XX002' });
-  expect([await readStatus(b), await readStatus(c)]).toEqual([200, 503]);
+  await servesReads(b);
+  expect(await readStatus(c)).toBe(503);
   await until('b is synchronous', async () => (await b.api('/sync')).status === 200);
 });
 
