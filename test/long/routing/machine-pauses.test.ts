@@ -1,7 +1,7 @@
 // A provider pauses a machine while a shop writes through it.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { DriverLab, VIRTUAL_IP } from '../../../lab/drivers/driver-lab.ts';
+import { DriverLab, type DriverLabOptions, VIRTUAL_IP } from '../../../lab/drivers/driver-lab.ts';
 import { type DriverWriter, stalled } from '../../../lab/drivers/writer.ts';
 import { installedMissing } from '../../../lab/installed/cluster.ts';
 import { moveEtcdLeader } from '../../../lab/installed/etcd.ts';
@@ -15,8 +15,8 @@ const SALE_MS = 45_000;
 const AFTERMATH_MS = 4_000;
 
 /** Clients enter at the primary's machine. */
-async function openShop(more: string) {
-  const lab = await DriverLab.create({ links: BETWEEN_ZONES, more });
+async function openShop(options: DriverLabOptions) {
+  const lab = await DriverLab.create({ links: BETWEEN_ZONES, ...options });
   onTestFinished(() => lab.remove());
   const nodeOf = await lab.cluster.roles();
   await lab.routeThrough(nodeOf('leader'));
@@ -37,7 +37,7 @@ function startTime(node: InstalledNode): Promise<string> {
 
 describe.skipIf(installedMissing())('a paused machine', () => {
   it("only delays clients within pause_tolerance, even if it has etcd's leader", async () => {
-    const { lab, cluster, nodeOf, writers } = await openShop(`pause_tolerance: 5s\n${PAGER_CHANNEL}`);
+    const { lab, cluster, nodeOf, writers } = await openShop({ more: `pause_tolerance: 5s\n${PAGER_CHANNEL}` });
     const pages = startPager(cluster);
     const primary = nodeOf('leader');
     for (const [role, packets] of [
@@ -67,7 +67,7 @@ describe.skipIf(installedMissing())('a paused machine', () => {
   });
 
   it('is replaced without a tolerance, and a replica with more WAL than the named standby keeps running', async () => {
-    const { lab, cluster, nodeOf, writers } = await openShop('postgresql: {synchronous_mode: on}');
+    const { lab, cluster, nodeOf, writers } = await openShop({ synchronousMode: 'on' });
     const primary = nodeOf('leader');
     const standby = nodeOf('sync_standby');
     const replica = nodeOf('replica');
