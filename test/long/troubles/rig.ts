@@ -89,9 +89,11 @@ export class Rig {
       const { members } = await api<{ members: ListedMember[] }>(primary, '/cluster');
       const senders = await sql(primary, "SELECT application_name FROM pg_stat_replication WHERE state = 'streaming'");
       const streaming = members.filter(({ name, state }) => state === 'streaming' && senders.includes(name));
-      const [standby, spare = troubled] = healthy.filter(({ name }) =>
+      const voters = healthy.filter(({ name }) =>
         streaming.some((member) => member.name === name && member.role === 'quorum_standby'),
       );
+      // The first by name takes the backups, so it is the one that gets the troubles.
+      const [spare, standby] = troubled === undefined ? voters : [troubled, ...voters];
       if (standby === undefined || spare === undefined) throw new Error(JSON.stringify(members));
       return { primary, standby, spare };
     };
