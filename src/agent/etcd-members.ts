@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { AGENT_ERRORS } from '../errors/agent.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
-import { withMembers } from '../store/discovery.ts';
+import { isListed, withMembers } from '../store/discovery.ts';
 import { type EtcdAccess, etcdOptionsOf } from '../store/etcd-access.ts';
 import type { EtcdStore } from '../store/etcd-store.ts';
 import { systemAuthorities } from '../system/trust-store.ts';
@@ -51,7 +51,8 @@ async function chooseEndpoints(
   const { endpoints: configured } = await etcdOptionsOf(etcd, clock, systemAuthorities);
   const identify = async (endpoint: string): Promise<void> => {
     const id = await store.memberIdAt(endpoint, BUDGET);
-    if (id !== undefined) memberIds.set(endpoint, id);
+    // A member still answers for a moment after its removal.
+    if (id !== undefined && isListed(members, id)) memberIds.set(endpoint, id);
   };
   if (members !== undefined) await Promise.all(configured.map(identify));
   const endpoints = withMembers(

@@ -69,6 +69,11 @@ export function withMembers(
   return [...new Set([...known, ...clientUrls(others).flatMap((urls) => urls.find(fits) ?? [])])];
 }
 
+/** Whether `id` is that of one of etcd's `members`. */
+export function isListed(members: unknown, id: unknown): boolean {
+  return listOf(members).some((member) => member['ID'] === id);
+}
+
 function listOf(members: unknown): readonly JsonRecord[] {
   return (Array.isArray(members) ? members : []).filter(isRecord);
 }

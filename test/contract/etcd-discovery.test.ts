@@ -119,6 +119,13 @@ test('the last member stays in use when the only configured one is removed', asy
   expect((await follower.range('/', budget)).kind).toBe('ok');
 });
 
+test('a removed member that still answers does not hide that the configuration is outdated', async () => {
+  const { follower, warnings } = following(etcd.endpoints.slice(0, 1));
+  // A member answers for a moment after its removal, with an ID that is no longer listed.
+  vi.spyOn(follower, 'memberIdAt').mockResolvedValue('1');
+  await expect.poll(() => warnings.join(), patience).toContain('using the discovered members');
+});
+
 test('a client that was given one member continues without it', async () => {
   const { follower, inUse } = following(etcd.endpoints.slice(0, 1));
   await expect.poll(inUse, patience).toHaveLength(3);
