@@ -24,11 +24,10 @@ export class Stranger {
   /** `host` may be the directory of a Unix socket. */
   async reception(host: string, port: number, protocol: Protocol): Promise<Reception> {
     if (protocol === 'postgres') {
-      // PgBouncer rejects the superuser without asking, so only the application's user shows that it wants a password.
-      const superuser = await this.#login(host, port, 'postgres');
-      const application = await this.#login(host, port, 'shop');
-      if (superuser.code === 0 || application.code === 0) return 'open';
-      return /password|authentication failed|pg_hba/.test(application.stderr) ? 'login' : 'nothing';
+      // Setup's PgBouncer rejects the superuser without asking for a password, and the demo's has no other user.
+      const logins = [await this.#login(host, port, 'postgres'), await this.#login(host, port, 'shop')];
+      if (logins.some(({ code }) => code === 0)) return 'open';
+      return logins.some(({ stderr }) => /password|authentication failed|pg_hba/.test(stderr)) ? 'login' : 'nothing';
     }
     const { scheme, path, body } = protocol;
     const request = `${body === undefined ? '' : `--data '${body}'`} ${scheme}://${host}:${port}${path}`;
