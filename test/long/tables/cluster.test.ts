@@ -105,7 +105,7 @@ test('a table that crashes ANALYZE does so once, until a person retries it', asy
     await switchAndCount(primary, rows);
   }
   const crashes = await Promise.all(cluster.members.map(({ dataDir }) => readCrashes(`${dataDir}.kornak`)));
-  expect(crashes.flat().map(({ statement }) => statement)).toEqual(['ANALYZE (SKIP_LOCKED) public.cold']);
+  expect(crashes.flat().map(({ statement }) => statement)).toEqual(['ANALYZE']);
   const primary = await cluster.primary();
   await primary.sql(harmless);
   expect(await cluster.ctl('alerts', 'retry', 'typo')).toMatchObject({ code: 1 });
