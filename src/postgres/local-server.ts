@@ -53,6 +53,7 @@ import { SmartShutdown } from './observe/health/smart-shutdown.ts';
 import { manualPromotionOf } from './observe/status/manual-promotion.ts';
 import { jobHas, RELOADING_JOBS } from '../core/model/job-kinds.ts';
 import { AheadWatch } from './observe/health/ahead-watch.ts';
+import { LastData } from './observe/storage/last-data.ts';
 import { LostFilesWatch } from './observe/storage/lost-files-watch.ts';
 import { isCrashedPrimary } from '../core/recovery/divergence.ts';
 import { FitnessChecks } from './fitness-checks.ts';
@@ -83,8 +84,7 @@ export class LocalServer implements Postgres {
   readonly #asks = new OneAtATime();
   readonly #writes = new OneAtATime();
   readonly #saved: SavedData;
-  /** The last state that was read. */
-  #lastData: LocalPostgres['data'] | undefined;
+  readonly #lastData = new LastData();
   #pidFile: string | undefined;
   #logs: Pick<DirectoryFacts, 'hasLogList' | 'logBytes'> = { hasLogList: true };
   readonly #installation: Installation;
@@ -210,7 +210,7 @@ export class LocalServer implements Postgres {
     const { clock } = this.#options;
     const deadline: Deadline = { clock, atMs: deadlineMs, signal: abort.signal };
     // The job may change the directory, so drop the cached state. Also wait for any pending write from a kill.
-    this.#lastData = undefined;
+    this.#lastData.forget();
     await this.#writes.run(() => Promise.resolve(), deadline);
     // A server may have been started by hand since the last observation.
     if (this.#postmaster.find() === undefined) await this.#look(atMost(deadline, LOOK_MS)).catch(() => undefined);
@@ -246,6 +246,7 @@ export class LocalServer implements Postgres {
     this.#jobKind = undefined;
     // The cached pg_control is that of a standby or a stopped server, and would hide a crash of the new primary.
     if (jobHas(job, 'opensForWrites')) this.#directory.forget();
+    this.#lastData.endJob(job);
     this.#lostFiles.endJob(job, outcome);
     if (outcome.kind === 'done' && jobHas(job, 'replacesData'))
       await this.#trouble.forgetLog(deadlineIn(clock, LOOK_MS));
@@ -379,7 +380,7 @@ export class LocalServer implements Postgres {
   }
 
   #disksState(postmaster: PostmasterId | undefined): DisksState {
-    return { runs: postmaster !== undefined, data: this.#lastData?.kind, logs: this.#probe?.logDirectory };
+    return { runs: postmaster !== undefined, data: this.#lastData.kind, logs: this.#probe?.logDirectory };
   }
 
   #health(postmaster: PostmasterId | undefined): LocalHealth {
@@ -400,15 +401,14 @@ export class LocalServer implements Postgres {
     return looked.value;
   }
 
-  /** Returns the last known state if the disk does not respond, because it cannot change meanwhile. */
+  /** Returns the last known state if the disk does not respond. */
   async #data(postmaster: PostmasterId | undefined, deadline: Deadline): Promise<LocalPostgres['data']> {
     const binaries = await this.#installation.find(postmaster !== undefined, deadline);
     if (binaries.kind !== 'found') {
       // A server keeps running while its programs are being replaced.
       await this.#look(deadline).catch(() => undefined);
       if (binaries.kind === 'missing') return { kind: 'unreadable', why: binaries.why };
-      this.#lastData = binaries;
-      return binaries;
+      return this.#lastData.consider(binaries, postmaster !== undefined);
     }
     if (this.#fitness.volumes.missing.length > 0) this.#directory.forget();
     const freshWithinMs = postmaster === undefined ? 0 : CONTROL_FRESH_MS;
@@ -420,8 +420,7 @@ export class LocalServer implements Postgres {
         return this.#directory.read(facts, binaries.binaries.dir, freshWithinMs, deadline);
       };
       const found = (await this.#reads.run(read, deadline))?.value;
-      if (found !== undefined) this.#lastData = found;
-      return this.#lastData ?? { kind: 'unreadable', why: UNRESPONSIVE.message };
+      return this.#lastData.consider(found, postmaster !== undefined);
     } catch (error) {
       return { kind: 'unreadable', why: reasonOf(error) };
     }

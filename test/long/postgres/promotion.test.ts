@@ -1,6 +1,7 @@
-import { existsSync, readdirSync, readFileSync, utimesSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { closeSync, existsSync, openSync, readdirSync, readFileSync, rmSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { POSTGRES_ERRORS } from '../../../src/errors/postgres.ts';
 import { PLACEHOLDER } from '../../../src/postgres/access/formats/history-file.ts';
 import { PostgresBench, type PostgresMember, SETTINGS } from '../../support/postgres-member.ts';
@@ -112,6 +113,37 @@ describe('promotion', () => {
     await c.server.applySettings(SETTINGS, 3_000);
     await insert;
     await client.end();
+  });
+});
+
+describe('a disk that hangs from the end of a promotion', () => {
+  const bench = new PostgresBench();
+  afterAll(() => bench.close());
+
+  /** Reading a FIFO without a writer blocks, as a hung disk does. */
+  function hang(file: string): void {
+    execFileSync('mkfifo', [file]);
+    onTestFinished(() => {
+      const writer = openSync(file, 'r+');
+      rmSync(file);
+      closeSync(writer);
+    });
+  }
+
+  test('keeps the last state while the new primary runs, but not after its crash', async () => {
+    const b = await bench.standby('b', await bench.primary('a'));
+    await b.done({ kind: 'cutOff', settings: SETTINGS });
+    // The cache still has the pg_control that was copied from the primary.
+    b.restartAgent();
+    const mayPromote = async (): Promise<boolean> => (await b.standbyStatus()).kind === 'standby';
+    await b.done({ kind: 'promote', term: 7, aboveTimeline: 1, settings: SETTINGS }, { mayPromote });
+    hang(join(b.options.stateDir, 'unfinished'));
+    const pid = Number.parseInt(readFileSync(join(b.options.dataDir, 'postmaster.pid'), 'utf8'), 10);
+    const data = { control: { state: 'in archive recovery' } };
+    expect(await b.server.observe(500)).toMatchObject({ postmaster: { pid }, data });
+    process.kill(pid, 'SIGKILL');
+    await eventually('the exit is seen', async () => (await b.server.observe(500)).postmaster === undefined);
+    expect((await b.server.observe(500)).data).toMatchObject({ kind: 'unreadable' });
   });
 });
 
