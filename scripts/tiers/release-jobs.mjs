@@ -34,6 +34,7 @@ export const RELEASE_JOBS = [
   'debian-13/sync/strict-last-standby',
   // Capabilities whose real-cluster tests are too slow for `npm test -- --all`.
   'debian-13/admin/secure-cluster',
+  'debian-13/demo/node-24',
   'debian-13/alerts/rules',
   'routing/drivers',
   'setup/installed',

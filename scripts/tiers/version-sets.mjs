@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 const PREFIX = 'debian-13/';
 
 /** These jobs do not test those programs. */
-const INDEPENDENT = /^(sim|removal|property|postgres)\/|^upgrade\/recorded-hosts$/;
+const INDEPENDENT = /^(sim|removal|property|postgres|tiers)\/|^(upgrade\/recorded-hosts|setup\/stale-checkout)$/;
 
 /** The jobs whose sets are not chosen by their name's hash. */
 const FIXED = [

@@ -3,11 +3,21 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, cpSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { reportOf, Violation } from '../../sim/check/violation.ts';
-import { SECOND_PRIMARY } from '../support/violations.ts';
-import type { Outcome } from './scratch-package.ts';
-import { repository } from './scratch-repo.ts';
-import { A, B, closing, long, type Results, run, scratch, started, useScratchRunner } from './scratch-runner.ts';
+import { reportOf, Violation } from '../../../sim/check/violation.ts';
+import { SECOND_PRIMARY } from '../../support/violations.ts';
+import type { Outcome } from '../../launch/scratch-package.ts';
+import { repository } from '../../launch/scratch-repo.ts';
+import {
+  A,
+  B,
+  closing,
+  long,
+  type Results,
+  run,
+  scratch,
+  started,
+  useScratchRunner,
+} from '../../launch/scratch-runner.ts';
 
 useScratchRunner();
 
