@@ -32,7 +32,6 @@ export const NEVER_SIMULATED: ReadonlyMap<string, string> = new Map([
     'Y28',
     'a lock is lost in pause only where a restart ends at the same moment; test/unit/core/paused.test.ts tests the rule',
   ],
-  ['Y78', 'only test/long/sim/maintenance.test.ts pauses a standby cluster'],
   ['Y70', 'the operator stops PostgreSQL before starting it as a standby, and the stop is seen first'],
   ['G40', "agents bootstrap every seed's cluster; test/unit/core/conversion.test.ts tests the rule"],
   ...'F04 F05 F06 F07 K10 V22 V25'
@@ -54,6 +53,7 @@ export const SELDOM_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['D11', 'a synchronous standby becomes available during a recovery; primary-crashes.test.ts arranges that'],
   ['V48', 'the leader key is gone when maintenance mode ends; maintenance.test.ts arranges that'],
   ['Y88', 'the leader key is gone when maintenance mode ends; maintenance.test.ts arranges that'],
+  ['Y78', 'the leader key of a paused standby cluster is gone; maintenance.test.ts arranges that'],
   ['C72', 'a member of a standby cluster is empty and sees no other with data'],
   ['V62', 'a member has voted although it is behind the confirmed position'],
   ['K05', 'a voter takes long to start while the cluster has no leader'],
