@@ -100,12 +100,14 @@ function watchVoters(cluster: Cluster, fault: GrayFault, untilMs: number): void 
 /** Invariant A5: a half-broken member is replaced in time, and nothing else changes. */
 function check(cluster: Cluster, fault: GrayFault): void {
   const { agenda, checker, ledger, options } = cluster;
-  const { victims, replacedMs, removedMs, promotionsMax, syncWritesMax = Infinity } = SCENARIOS[fault];
+  const { victims, hangsAgent, replacedMs, removedMs, promotionsMax, syncWritesMax = Infinity } = SCENARIOS[fault];
   const terms = ledger.terms.length;
   const syncWrites = ledger.syncWrites;
   const [voter = ''] = ledger.sync.voters;
   const repair = strike(cluster, SCENARIOS[fault]);
-  if (victims === 'voter' && options.requiresStandby === true) watchVoters(cluster, fault, agenda.nowMs + SETTLE_MS);
+  // A named standby leaves /sync as soon as its member key expires. Without an agent, it could not have been promoted.
+  const keepsVoter = victims === 'voter' && (options.isQuorum || hangsAgent !== true);
+  if (keepsVoter && options.requiresStandby === true) watchVoters(cluster, fault, agenda.nowMs + SETTLE_MS);
   if (removedMs !== undefined && options.isQuorum)
     agenda.after(removedMs, () => {
       if (ledger.sync.voters.includes(voter)) checker.fail('A5', `${voter} is in /sync ${removedMs} ms after ${fault}`);
