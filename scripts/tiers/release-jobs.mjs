@@ -43,4 +43,7 @@ export const RELEASE_JOBS = [
   'debian-13/setup/quorum-mode',
   'debian-13/sync/double-failure',
   'sync/failing-voters',
+  // Tests of Git checkouts, which start too many programs for `npm test -- --all`.
+  'setup/stale-checkout',
+  'tiers/test-results',
 ];

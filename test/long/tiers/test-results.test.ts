@@ -21,6 +21,11 @@ import {
 
 useScratchRunner();
 
+// This file is a long job itself, and the runners under test must not inherit that.
+beforeEach(() => {
+  for (const name of ['KORNAK_TEST_JOB', 'KORNAK_TEST_DEBIAN']) vi.stubEnv(name, undefined);
+});
+
 const ONE = 'test/long/sim/one.test.ts';
 const TWO = 'test/long/postgres/two.test.ts';
 const RECORD = 'test/long/last-passes.txt';
@@ -128,7 +133,6 @@ describe('the ledger', () => {
 
   /** Returns a function that runs the scratch package's long tests with this repository's vitest and its settings. */
   function realVitest(): (...args: string[]) => Outcome {
-    for (const name of ['KORNAK_TEST_JOB', 'KORNAK_TEST_DEBIAN']) vi.stubEnv(name, undefined);
     const support = ['test/support/report-lost-commits.ts', 'test/support/violations.ts'];
     const missingRows = ['src/local/writer/missing-rows.ts', 'dist/local/writer/missing-rows.js'];
     for (const file of ['vitest.config.ts', ...missingRows, ...support])
