@@ -54,6 +54,7 @@ export const SELDOM_SIMULATED: ReadonlyMap<string, string> = new Map([
   ['V48', 'the leader key is gone when maintenance mode ends; maintenance.test.ts arranges that'],
   ['Y88', 'the leader key is gone when maintenance mode ends; maintenance.test.ts arranges that'],
   ['Y78', 'the leader key of a paused standby cluster is gone; maintenance.test.ts arranges that'],
+  ['V34', 'a restarted agent finds a rejected /config and no leader; test/sim/rejected-config.test.ts arranges that'],
   ['C72', 'a member of a standby cluster is empty and sees no other with data'],
   ['V62', 'a member has voted although it is behind the confirmed position'],
   ['K05', 'a voter takes long to start while the cluster has no leader'],
