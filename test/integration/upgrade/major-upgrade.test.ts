@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { NEXT_POSTGRES } from '../../../lab/debian/postgresql.ts';
 import { AS_POSTGRES } from '../../../src/local/process/postgres-account.ts';
 import { runChecked } from '../../../src/local/process/run.ts';
+import { START_MS_MAX } from '../../support/cluster-fixtures.ts';
 import { PASSWORDS } from '../../support/kornak-cluster.ts';
 import { valueAt } from '../../support/lone-server.ts';
 import {
@@ -43,7 +44,8 @@ test.skipIf(IS_MISSING)('the data and the answers survive an upgrade and the usu
   for (const member of cluster.members) await useDebianLayout(member, 15);
   await runChecked([...AS_POSTGRES, 'sh', '-c', CREATE, binDirOf(15) ?? '', primary.dataDir]);
   primary.start();
-  await cluster.primary();
+  // An agent that finds existing data and no leader first waits for one whole lease.
+  await cluster.primary(START_MS_MAX);
   await valueAt(
     { ...primary.target, database: 'shop' },
     `create table towns as select 'Αθήνα' as name; create index by_name on towns (normalize(name))`,
