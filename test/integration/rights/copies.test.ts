@@ -2,7 +2,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { DumpRestoreRequest } from '../../../src/features/dump/request.ts';
 import type { ImportRequest } from '../../../src/features/import/api.ts';
+import { isCommandRunning } from '../../../src/features/import/record.ts';
 import { planImport, startImport } from '../../../src/features/import/start.ts';
+import { asSuperuser } from '../../../src/features/import/target.ts';
+import { until } from '../../../src/local/wait.ts';
 import { refusedWith, targetOn } from '../../support/imports.ts';
 import type { LoginServer } from '../../support/logins/server.ts';
 import { type Abilities, abilitiesIn, beyond } from '../../support/rights/abilities.ts';
@@ -171,6 +174,10 @@ test('an import refuses to lift row security, and works after the advice', async
   ];
   await expect(startImport(target, request)).rejects.toMatchObject(
     refusedWith({ code: 'KN0398' }, 'api_orders, public.api_notes()'),
+  );
+  // The server releases the lock of the refused import only when it has noticed the end of its session.
+  await until('the import has ended', () =>
+    asSuperuser(target, async (query) => !(await isCommandRunning(query, 'imported'))),
   );
   expect(await problems({ lift_row_security: true })).toEqual([]);
 
